@@ -86,8 +86,9 @@ pub(super) async fn ids_shared_by_topics(
     let within_topics: usize = samples.iter().map(|records| dedupe.unlike_copies(records)).sum();
     let shared = dedupe.unlike_copies(&samples.concat()).saturating_sub(within_topics);
     let warning = format!(
-        "{shared} sampled records have the id of a different record in another topic, and would be dropped. If \
-         each topic has its own ids, add \"topic\" to dedupe, as in dedupe = [\"topic\", \"header:id\"]"
+        "{shared} sampled records have the id of a different record in another topic, and would be dropped. \
+         If each topic has its own ids, add \"topic\" to dedupe, as in dedupe = [\"topic\", \"header:id\"], \
+         with which an event that is in two topics is written twice"
     );
     (shared > 0).then(|| CheckFinding::warning("dedupe", &sink.name, warning))
 }
@@ -240,8 +241,9 @@ async fn describe_stop(
     let skip =
         command_hints::command(format_args!("skip {} {place} --expect {offset} --reason \"...\"", sink.name));
     Some(format!(
-        "{place} cannot continue, because its next record is bad ({preview} shows it). If that is only a stray \
-         record, start the sink anyway unless it runs, and once the partition has stopped there, run: {skip}"
+        "{place} cannot continue, because its next record is bad ({preview} shows it). Correct the table or \
+         the mapping. If it is only a stray record that may be lost, start the sink anyway unless it runs, \
+         and once the partition has stopped there, drop it with: {skip}"
     ))
 }
 
@@ -249,10 +251,11 @@ async fn describe_stop(
 fn advice_for_rare_fields(paths: &[FieldPathMatch]) -> Option<String> {
     let may_be_rare =
         |path: &FieldPathMatch| path.is_missing() && !path.column.is_empty() && path.option.is_none();
-    paths
-        .iter()
-        .any(may_be_rare)
-        .then(|| "if a field is only rare, set optional = true for its column".to_owned())
+    paths.iter().any(may_be_rare).then(|| {
+        "if a field is only rare, set optional = true for its column, which then gets NULL from every \
+         record without it"
+            .to_owned()
+    })
 }
 
 /// Looks in a larger sample for the field paths that the next records lack. A path that is found there is rare,

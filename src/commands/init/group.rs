@@ -110,7 +110,10 @@ pub(super) async fn describe_progress(
             Ok(true) => format!("The table {table} has rows, and the sink continues after those records"),
             Ok(false) => {
                 unfilled.push(&**name);
-                format!("The table {table} will lack those records unless you run the reset below")
+                format!(
+                    "The table {table} will lack those records unless you run the reset below, which writes \
+                     them again"
+                )
             }
             Err(failure) => format!(
                 "The sink continues after those records. Whether {table} has their rows is unknown: {failure}"

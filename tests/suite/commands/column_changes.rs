@@ -61,7 +61,7 @@ async fn every_widening_keeps_the_stored_values<H: TestDatabase>() {
 
     let output = pipeline.folder.assert_output("oncesink check 2> log", 3, "\n-- Sink ").await;
     let (results, sql) = output.split_at(output.find("\n-- Sink ").unwrap());
-    assert!(!results.contains("ALTER TABLE") && !sql.contains("no wider type"), "{output}");
+    assert!(!results.contains("ALTER TABLE") && !sql.contains("do not fit"), "{output}");
     pipeline.database.execute(sql).await;
 
     pipeline.folder.assert_output(RUN, 0, "").await;

@@ -143,9 +143,9 @@ pub(super) fn check_accepted(
     // The statement can tell which index has matched only by comparing whole columns.
     match table.unique.iter().find(|index| accepted.contains(&index.name) && !index.is_whole()) {
         Some(index) if !others(table, key, accepted).is_empty() => Err(format!(
-            "accept_unique_indexes: index {} of table {display} has a prefix or an expression, so a match on it \
-             cannot be told from a conflict on another index. Remove it from the list, or list all unique \
-             indexes ({})",
+            "accept_unique_indexes: index {} of table {display} has a prefix or an expression, so a match \
+             on it cannot be told from a conflict on another index. Remove it from the list. If a record may \
+             overwrite any row that it conflicts with, list all unique indexes ({})",
             index.name,
             indexes(table)
         )),

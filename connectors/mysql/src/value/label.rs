@@ -10,7 +10,9 @@ use oncesink_sql::value::{self, ConversionError};
 pub(super) fn one(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result<(), ConversionError> {
     let text = value::text(raw)?;
     if !labels.iter().any(|label| *label == *text) {
-        return Err(ConversionError::new(Reason::WrongType, "a string that is not one of the labels"));
+        let what =
+            "a string that is not one of the labels (if it is a new label, append it with ALTER TABLE)";
+        return Err(ConversionError::new(Reason::WrongType, what));
     }
     out.extend_from_slice(text.as_bytes());
     Ok(())

@@ -72,7 +72,8 @@ pub(super) fn timestamp(
 ) -> Result<(), ConversionError> {
     let beyond = if until_2106 { EXTENDED_TIMESTAMP_BEYOND } else { TIMESTAMP_BEYOND };
     if !(TIMESTAMP_MIN..beyond).contains(&micros) {
-        return Err(out_of_range());
+        let what = "a time out of range (the type datetime has a wider range, but no time zone)";
+        return Err(ConversionError::new(Reason::OutOfRange, what));
     }
     datetime(zone.map_or(Ok(micros), |zone| zone.local_time(micros))?, digits, out)
 }

@@ -106,7 +106,8 @@ pub(super) fn check_relation(
         }
         (_, _, Some(partition)) => format!(
             "has a partition {partition} that is foreign or unlogged: its rows could be lost while the \
-             offsets remain. ALTER TABLE {partition} SET LOGGED, or detach it"
+             offsets remain. ALTER TABLE {partition} SET LOGGED, or detach it if its rows may leave the \
+             table"
         ),
         _ if !relation.try_get::<bool, _>("may_use_schema")? => {
             let role: String = relation.try_get("role")?;

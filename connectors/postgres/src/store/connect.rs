@@ -193,7 +193,8 @@ impl Postgres {
         let Some(schema) = self.table.schema.as_deref().or(found) else {
             return Err(Failure::fatal(format!(
                 "no schema in the search_path exists and is available to this role; create it, GRANT USAGE \
-                 ON SCHEMA .. TO the role, or name one with offsets = \"schema.{DEFAULT_OFFSETS}\""
+                 ON SCHEMA .. TO the role, or, for a new sink, name one with offsets = \
+                 \"schema.{DEFAULT_OFFSETS}\""
             )));
         };
         Ok(Arc::clone(

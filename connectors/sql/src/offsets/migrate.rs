@@ -47,6 +47,8 @@ pub async fn apply<S: SqlStore>(
             return failure;
         }
         failure.class = Class::Fatal;
+        failure.message += ". For a new sink, you can also choose another schema with the option offsets or in \
+                            the url, as docs/guides/configuration.md shows";
         failure.context(&format!(
             "creating {} and its companion tables (a DBA can apply the SQL printed by: {})",
             names.display(),

@@ -161,7 +161,7 @@ fn refuse_unfit(table: &str, relation: &SqliteRow) -> Result<(), SinkError> {
         _ => match silent_conflict(&definition) {
             Some(clause) => format!(
                 "is declared with ON CONFLICT {clause}, so rows would be lost silently. Create the table \
-                 without that clause, and use mode = \"upsert\" or \"insert-ignore\" instead"
+                 without that clause"
             ),
             None => return Ok(()),
         },

@@ -170,7 +170,8 @@ pub fn none_unmatched<'r>(
     batch: &Batch,
     records: impl Iterator<Item = &'r RecordPosition>,
 ) -> Result<(), SinkError> {
-    let message = "the UPDATE in sql matches no row (set missing_row = \"ignore\" to allow that)";
+    let message = "the UPDATE in sql matches no row (check its WHERE clause, or insert the row; if such records are \
+         not needed, missing_row = \"ignore\" drops them all)";
     let bad = missing_row_errors(batch, crate::statement::NAME, message.to_owned(), records);
     if bad.is_empty() { Ok(()) } else { Err(SinkError::Bad(bad)) }
 }

@@ -233,8 +233,8 @@ pub(crate) fn check_compatible(sections: &[TableMappingSection]) -> Result<(), &
     if sections.iter().any(|section| section.newer.is_some() && replaces_beside(section)) {
         return Err(
             "newer cannot be combined with mode = \"replace\": an older record would leave one table \
-             unchanged but replace the rows of the other. Remove newer, or write both tables in a procedure \
-             (sql)",
+             unchanged but replace the rows of the other. Write both tables in a procedure (sql). If records \
+             arrive in order, remove newer, without which an older record overwrites a newer one",
         );
     }
 

@@ -92,8 +92,8 @@ pub(crate) fn rules(config: &TableConfig, implied: bool) -> Result<(), String> {
 
     if rules.key == OptionRule::Not && !config.key.is_empty() {
         return Err(format!(
-            "mode = {mode:?} takes no key, because every record becomes a row; set mode = \"upsert\", or \
-             remove key"
+            "mode = {mode:?} takes no key, because every record becomes a row; remove key, or set mode = \
+             \"upsert\" if a record should overwrite the row with its key"
         ));
     }
     if config.key.is_empty() && config.key_from.is_some() && !rules.folds {
@@ -102,7 +102,8 @@ pub(crate) fn rules(config: &TableConfig, implied: bool) -> Result<(), String> {
 
     if rules.tombstone == OptionRule::Not && config.delete == Some(TombstoneAction::Tombstone) {
         return Err(format!(
-            "delete = \"tombstone\" requires {}; with mode = {mode:?}, set it to \"none\" or remove it",
+            "delete = \"tombstone\" requires {}; with mode = {mode:?}, remove it, or set it to \"none\" if \
+             tombstones should be skipped and their rows kept",
             modes_with(|rules| rules.tombstone)
         ));
     }

@@ -29,8 +29,8 @@ const ADVISED_COLUMNS_MAX: usize = 3;
 /// it, because [`without_advice`] would remove the rest.
 const ADVICE_START: &str = ". To ";
 
-const NULL_MARKER: &str =
-    "read a marker for a missing value as NULL, name it in the mapping, as in null = \"NA\"";
+const NULL_MARKER: &str = "read a marker for a missing value as NULL, name it in the mapping, as in null = \"NA\", which also \
+     turns a real text \"NA\" in any column into NULL";
 const OTHER_MARKER: &str = "write NULL, send the one marker that the option null names, without quotes";
 const ZERO_DATES: &str = "write NULL for MySQL's zero dates, set non_finite = \"null\" in the table mapping";
 const DEAD_LETTERS: &str = "set such records aside as dead letters, use on_bad_record = \"dead-letter\"";
@@ -89,8 +89,7 @@ impl ColumnAdvice {
         }
 
         if !self.options.is_empty() {
-            script +=
-                &comment(&format!("Some values do not fit {column}, and no wider type keeps its values."));
+            script += &comment(&format!("Some values do not fit {column}."));
             script.extend(self.options.iter().map(|option| match option.as_str() {
                 DEAD_LETTERS if saves_dead_letters => comment("The sink saves such records as dead letters."),
                 option => comment(&format!("To {option}.")),
@@ -202,6 +201,11 @@ impl<T: Table> RowStep<'_, '_, T> {
             // A wider type would accept a value that lacks its padding, and give one key two rows.
             (Class::Bytes, Reason::WrongType) => return None,
             _ if converter.is_moment() && is_zero_date(json::parse_value(raw)) => Some(ZERO_DATES.to_owned()),
+            _ if is_unreadable_time && is_count && raw.starts_with('"') => set(
+                "read quoted digits",
+                "time_format = \"...\" if they are a date such as 20261130, or as = \"epoch-ms\" if they count \
+                 milliseconds since 1970,",
+            ),
             _ if is_unreadable_time && has_digits && raw.starts_with('"') => {
                 set("read another format", "time_format = \"...\"")
             }

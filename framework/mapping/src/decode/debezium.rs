@@ -61,8 +61,8 @@ impl<'b> ChangeEvent<'b> {
 
         if object.has("iodebeziumop") && object.has("specversion") {
             let message = "a change event from Debezium's CloudEvents converter, which is not supported; configure \
-                 another converter on the source connector, or to read only its inserts, remove format and set \
-                 rows = \"value.data.after\"";
+                 another converter on the source connector. If deletes do not matter, remove format and set \
+                 rows = \"value.data.after\", with which deleted rows stay in the table";
             return Err(RecordError::new(Reason::Rejected, message));
         }
 

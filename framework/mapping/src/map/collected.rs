@@ -128,11 +128,12 @@ impl<T: Table> Mapping<T> {
         let is_intended =
             section.is_debezium || section.columns.get(name).is_some_and(|options| options.value.optional);
 
-        (matches!(self.mode, Mode::Upsert | Mode::Update) && !section.merges_unknown_fields && !is_intended).then(|| {
+        let updates = matches!(self.mode, Mode::Upsert | Mode::Update);
+        (updates && !section.merges_unknown_fields && !is_intended).then(|| {
             format!(
                 "a record with an unknown field replaces all fields that earlier records have stored in {name}. \
                  To keep them, set unknown_fields = \"merge:{name}\". If every record is complete, set \
-                 optional = true in columns.{name} instead"
+                 optional = true in columns.{name} instead, with which any record replaces them"
             )
         })
     }

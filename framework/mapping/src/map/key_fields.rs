@@ -153,9 +153,12 @@ fn message<T: Table>(mapping: &Mapping<T>, left: &UnmappedFields<'_>) -> String 
             format!("{what} (names are compared exactly: set names = {option:?})")
         }
         _ if left.iter().any(|(name, _)| mapping.distinguishes_rows(name)) => format!(
-            "{what}, so records with different keys would change the same row; add {them} to the key columns of \
-             {}, or set ignore_key_fields = [{list}] if the other fields identify a row",
-            mapping.table.display()
+            "{what}, so records with different keys would change the same row. If {} has such a key column \
+             under another name, set columns.<column> = {}. Otherwise, add {them} to its key columns. If the \
+             other fields identify a row, set ignore_key_fields = [{list}], with which keys that differ only \
+             there overwrite and delete each other's rows",
+            mapping.table.display(),
+            names::field(&format!("key.{}", places.first().map_or("", String::as_str)))
         ),
         _ => format!("{what} (set ignore_key_fields = [{list}] to drop {them})"),
     }

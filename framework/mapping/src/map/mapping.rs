@@ -305,7 +305,11 @@ impl<T: Table> Mapping<T> {
     ) -> Box<BadRecord> {
         let Column { name, type_name, .. } = &self.table.columns()[index];
         let (field, table) = (names::field(name), self.table.display());
-        let message = format!("field {field}: {} does not fit column {table}.{name} {type_name}", fault.what);
+        let mut message =
+            format!("field {field}: {} does not fit column {table}.{name} {type_name}", fault.what);
+        if matches!(self.sources[index], Some(ColumnSource::KeyColumn { .. })) {
+            message += ", which is filled from the record key unless key_from = \"value\"";
+        }
         Box::new(self.bad_record(record, fault.reason, message, Some(index)))
     }
 
@@ -334,8 +338,8 @@ impl<T: Table> Mapping<T> {
         let name = &self.table.columns()[index].name;
         let message = if self.is_statement() {
             format!(
-                "parameter :{name}: the record has no value for it (set optional = true in columns.{name} to \
-                 allow NULL)"
+                "parameter :{name}: the record has no value for it (set columns.{name} to its field path; \
+                 if the field may be absent, optional = true there passes NULL)"
             )
         } else {
             let (field, table) = (names::field(name), self.table.display());

@@ -149,7 +149,8 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
             .then(|| "the option unknown_fields".to_owned())
     };
 
-    let other_use = "map the field to another column, or set unknown_fields = \"ignore\"";
+    let other_use =
+        format!("map the field to another column, or set exclude = [{}] to drop it", names::field(place));
     let entry = format!("columns.{column} = \"{root}.{place}\"");
     match filled_by {
         Some(option) => format!(" (column {column} is filled by {option} instead; {other_use})"),

@@ -73,9 +73,9 @@ impl<T: Table> Mapping<T> {
     pub(crate) fn hidden_snapshot_warning(&self) -> NamedWarning {
         let place = format!("option newer of table {}", self.table.display());
         let text = format!(
-            "{place}: the sampled events have no __op, so snapshot events cannot be recognized. A change that \
-             is in progress when a snapshot begins can then be lost. Add op to add.fields in the source \
-             connector's ExtractNewRecordState transform, or remove newer"
+            "{place}: the sampled events have no __op, so snapshot events cannot be recognized. A change \
+             that is in progress when a snapshot begins can then be lost. Add op to add.fields in the source \
+             connector's ExtractNewRecordState transform"
         );
         NamedWarning { name: place, text }
     }

@@ -514,7 +514,8 @@ impl<T: Table> Mapping<T> {
                     ". To add columns to the record key, set message.key.columns in the source connector. To \
                      tell shards apart, map the column to \"topic\""
                 } else {
-                    ", or delete = \"none\" if the records have no key"
+                    ". If no record has a key, set delete = \"none\", with which deleted rows stay in the \
+                     table"
                 };
                 return Err(format!(
                     "delete = \"tombstone\": key column {name} comes from the value, which a tombstone does \

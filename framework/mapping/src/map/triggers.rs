@@ -110,8 +110,9 @@ impl<T: Table> Mapping<T> {
             warning(message).into_note()
         } else {
             warning(format!(
-                "{message}. Statement triggers ({statement_triggers}) can therefore fire for every row. If the \
-                 triggers need only the latest values, set harmless_triggers = true in the table mapping"
+                "{message}. Statement triggers ({statement_triggers}) can therefore fire for every row. If \
+                 the triggers need only the latest values, set harmless_triggers = true in the table \
+                 mapping, with which they miss the earlier changes of a key in a batch"
             ))
         })
     }

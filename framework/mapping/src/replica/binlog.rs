@@ -9,7 +9,8 @@ use crate::route::step::RowStep;
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
-const IF_KEYS_ARE_FIXED: &str = "If these keys never change, remove the mapping with rows = \"value.old\"";
+const IF_KEYS_ARE_FIXED: &str = "If these keys never change, remove the mapping with rows = \"value.old\", without which a changed key \
+     leaves its old row behind";
 
 /// A program that sends MySQL's binary log as plain JSON.
 #[derive(Clone, Copy, PartialEq)]

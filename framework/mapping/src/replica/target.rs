@@ -189,9 +189,9 @@ fn describe_object<T: Table>(
              bring back deleted rows. {PUBLISH_VIA_ROOT}"
         ),
         TableObject::Ancestor { name, is_partitioned: false } => format!(
-            "it inherits from {name}, which the sink also writes, so its rows can be copied twice. Remove the \
-             topic of {name} from the sink, or snapshot that table with SELECT * FROM ONLY in \
-             snapshot.select.statement.overrides"
+            "it inherits from {name}, which the sink also writes, so its rows can be copied twice. Snapshot \
+             that table with SELECT * FROM ONLY in snapshot.select.statement.overrides. If it has no rows of \
+             its own, you can remove its topic from the sink instead, which ends its copy"
         ),
 
         // `lost_cascades` reports this, because it depends on the source database, which only records show.

@@ -121,7 +121,8 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                     Reason::Rejected,
                     "a flattened event without __deleted: its source signals deletes with tombstones, which \
                      have no value for when, newer and key_from to read. Set \
-                     delete.tombstone.handling.mode=rewrite in the source connector, or set delete = \"none\"",
+                     delete.tombstone.handling.mode=rewrite in the source connector. If deletes do not \
+                     matter, set delete = \"none\", with which deleted rows stay in the table",
                 ));
             }
             ChangeEvent::Row(row) | ChangeEvent::Bare(row) => Some((RowAction::Write, Some(row))),
@@ -254,8 +255,8 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         let fields: Vec<String> =
             projection::paths(&unmapped).iter().map(|path| names::field(path)).collect();
         let message = format!(
-            "rows = \"{}\" is missing, and no column is mapped to {} (unknown_fields = \"ignore\" skips \
-             such records)",
+            "rows = \"{}\" is missing, and no column is mapped to {} (check the path; if such records have \
+             no data that you need, unknown_fields = \"ignore\" drops them and all fields without a column)",
             Path::Value(path.to_vec()),
             names::list(fields.iter().map(String::as_str))
         );
@@ -329,11 +330,19 @@ fn deletes_by_tombstone<T: Table>(mapping: &Mapping<T>) -> Result<bool, RecordEr
 
 #[cold]
 fn unexpected_tombstone<T: Table>(mapping: &Mapping<T>) -> RecordError {
-    let error =
-        RecordError::new(Reason::Tombstone, "a record without a value (delete = \"none\" would skip it)");
-    let Some(factory) = mapping.table_factory.filter(|_| mapping.mode == Mode::Insert) else { return error };
-    if mapping.is_statement() {
-        return error;
+    let message = format!(
+        "a record without a value{}. If it should delete nothing, set delete = \"none\", which skips every such \
+         record",
+        advice_for_deletes(mapping).unwrap_or_default()
+    );
+    RecordError::new(Reason::Tombstone, message)
+}
+
+/// Returns how the tombstones of a mapping could delete rows.
+fn advice_for_deletes<T: Table>(mapping: &Mapping<T>) -> Option<String> {
+    let factory = mapping.table_factory.filter(|_| !mapping.is_statement())?;
+    if mapping.mode.folds() || mapping.replaces() {
+        return Some(". If it should delete the row with its key, set delete = \"tombstone\"".to_owned());
     }
 
     let is_record_key = |source: &Option<ColumnSource>| *source == Some(ColumnSource::Key(Vec::new()));
@@ -345,7 +354,7 @@ fn unexpected_tombstone<T: Table>(mapping: &Mapping<T>) -> RecordError {
         };
         format!(" ({} {type_name} PRIMARY KEY)", factory.dialect.identifier(&column.name))
     });
-    error.with_suffix(format_args!(
+    Some(format!(
         ". If it should delete a row, rebuild the table with a primary key that is filled from the record's \
          key{}, and set mode = \"upsert\" and delete = \"tombstone\"",
         definition.unwrap_or_default()

@@ -243,8 +243,9 @@ impl<T: Table> TopicRoutes<T> {
         let field_paths = self.sections.iter().flat_map(|section| section.when().field_paths());
         let field_paths: BTreeSet<String> = field_paths.map(ToString::to_string).collect();
         let message = format!(
-            "it matches the when condition of no table mapping (they test {}). Add a mapping for it, or \
-             a final one with mode = \"skip\" for all other records",
+            "it matches the when condition of no table mapping (they test {}). Correct the condition, or \
+             add a mapping. If no other records are needed, a final mapping with mode = \"skip\" drops them \
+             all",
             names::list(field_paths.iter().map(String::as_str))
         );
         Err(Box::new(RecordError::unknown_record(message).into_bad_record(record)))

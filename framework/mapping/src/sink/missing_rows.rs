@@ -11,10 +11,10 @@ use crate::route::step::RowAction;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
 
-const PLACEHOLDER: &str = ", and the event cannot create it, because it has Debezium's placeholder for an \
-    unchanged large value. This happens if a key was changed, or if Debezium resends an update of a row that \
-    was deleted later. A resent event can be skipped. To prevent both, set REPLICA IDENTITY FULL on the source \
-    table";
+const PLACEHOLDER: &str = ", and the event cannot create it, because it has Debezium's placeholder for an unchanged large value. \
+     This happens if a key was changed, or if Debezium resends an update of a row that was deleted later. To \
+     prevent both, set REPLICA IDENTITY FULL on the source table. Skip the event only if the source no \
+     longer has its row, which would otherwise be lost";
 
 impl<T: Table> TopicMappings<T> {
     /// Adds to each error about the missing row of an upsert why the record could not insert that row.

@@ -17,7 +17,7 @@ impl Partitioning {
     pub fn unique_index_advice(&self, key: &[&str], create_index: impl Fn(&[&str]) -> String) -> String {
         if self.forbids_unique_index {
             return "The table is partitioned by an expression, so it cannot have a unique index. Partition it by \
-                    columns, or use mode = \"insert\""
+                    columns, or use mode = \"insert\" if every record should add a row"
                 .to_owned();
         }
         let missing: Vec<&str> =
@@ -28,7 +28,8 @@ impl Partitioning {
         let (extended, missing) = ([key, &missing[..]].concat(), missing.join(", "));
         format!(
             "A unique index of a partitioned table must include its partition columns ({missing}). If their values \
-             never change for a row, set key = {extended:?} and, unless that index exists, run: {}",
+             never change for a row (a change would add a second row), set key = {extended:?} and, unless that \
+             index exists, run: {}",
             create_index(&extended)
         )
     }

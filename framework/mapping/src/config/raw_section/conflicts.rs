@@ -97,7 +97,8 @@ impl RawSection {
             (
                 debezium && by_key && chooses_by_row && (self.deletes() || self.delete.is_none()),
                 "when on a field of before or after would miss events that lack that field, including \
-                 deletes; filter on the key or on value.source, or set delete = \"none\"",
+                 deletes; filter on the key or on value.source. If deletes do not matter, set delete = \
+                 \"none\", with which deleted rows stay in the table",
             ),
             (
                 debezium && sql && !reads_op,
@@ -209,7 +210,7 @@ impl RawSection {
             (
                 truncates && (soft || newer),
                 "truncate = \"apply\" deletes all rows, which defeats newer and delete = \"soft:...\"; set \
-                 truncate = \"skip\"",
+                 truncate = \"skip\", with which the rows stay when the source is truncated",
             ),
         ])
     }

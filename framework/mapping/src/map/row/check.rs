@@ -89,9 +89,13 @@ impl<'b> RowBuilder<'b> {
             options.extend(fields.iter().map(|name| format!("columns.{name} = \"{root}.{name}\"")));
         }
         if mapping.tombstones == TombstonePolicy::Delete && !section.is_debezium {
-            options.push("delete = \"none\", because a tombstone has no value".to_owned());
+            options.push("delete = \"none\", with which deleted rows stay in the table".to_owned());
         }
-        format!(" (the value has {}: set {})", fields.join(", "), options.join(" and "))
+        format!(
+            "; if the key lacks {}, which the value has, set {}",
+            fields.join(", "),
+            options.join(" and ")
+        )
     }
 
     fn check_unmapped<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> RecordResult {
@@ -265,7 +269,9 @@ fn missing_key_error<T: Table>(
     } else if record.key().is_none() && mapping.reads_key {
         (Reason::NoKey, "the record has no key (key_from = \"value\" takes it from the value)")
     } else if matches!(mapping.sources[column], Some(ColumnSource::KeyColumn { .. })) {
-        (Reason::NoKey, "the record's key has no field for it")
+        let why = "the record's key has no field for it; if that field has another name, set columns.<column> = \
+                   \"key.<field>\"";
+        (Reason::NoKey, why)
     } else {
         (Reason::NoKey, "the record has no value for it")
     };
