@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use oncesink_test_support::Servers;
+use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::{Kafka, Record};
 use oncesink_test_support::registry::{Registry, framed};
 use regex::{Captures, Regex};
@@ -104,6 +105,11 @@ impl<D: TestDatabase> Session<D> {
                 let output = self.folder.assert_output(command, code.parse().expect(code), "").await;
                 self.message = Vec::from_iter(output.lines().map(readable)).join("\n");
                 println!("{}", self.message);
+            }
+            "manual" => {
+                let page = Page::read("docs/operations/troubleshooting.md");
+                let mut sections = page.text.split("\n## ");
+                self.message = sections.find(|text| text.starts_with(argument)).expect(argument).to_owned();
             }
             "fill" => {
                 let (placeholder, value) = split_word(argument);
