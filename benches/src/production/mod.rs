@@ -44,10 +44,10 @@ impl Table {
         }
     }
 
-    fn target(self) -> &'static str {
+    fn target(self, has_deletes: bool) -> &'static str {
         match self {
-            Self::Plain | Self::Mysql => "<= 1.1",
-            Self::PlainWithTrigger => "<= 1.2",
+            Self::PlainWithTrigger if has_deletes => "<= 1.3",
+            Self::Plain | Self::PlainWithTrigger | Self::Mysql => "<= 1.1",
             Self::PartitionedWithTrigger => "<= 1.4",
             Self::Partitioned => "<= 1.5",
         }
@@ -127,7 +127,7 @@ fn figure(workload: &Workload, rounds: &Rounds) -> Figure {
         name: workload.name,
         against: "hand-written SQL in key order, in full batches (CPU time of the server)",
         ratios: ratios(|cost| cost.cpu_micros),
-        target: workload.table.target(),
+        target: workload.table.target(workload.deleted_percent > 0),
         base: false,
         note: lines.join("\n"),
     }

@@ -16,7 +16,7 @@ mod sql_builder;
 mod upsert;
 
 use oncesink_engine::{Batch, Class, SinkError, Written};
-use oncesink_sql::internal::sink::{Operation, Search};
+use oncesink_sql::internal::sink::{Operation, Search, add_lock_steps};
 use oncesink_sql::plan::TopicMappings;
 
 use self::forecast::Lookup;
@@ -37,6 +37,8 @@ pub(crate) async fn write(
     plan: &BatchChanges,
 ) -> Result<Written, SinkError> {
     let mut steps = plan.steps();
+    add_lock_steps(&mut steps, script::locks_in_order);
+
     // An error makes a single record bad, so it must not come from an outdated forecast.
     let lookup =
         if batch.len() == 1 && batch.has_failed_before() { Lookup::default() } else { Lookup::new(&steps) };

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
 use oncesink_engine::{Batch, SinkError};
-use oncesink_sql::internal::sink::{BatchChanges, BatchSummary, Operation};
+use oncesink_sql::internal::sink::{BatchChanges, BatchSummary, Operation, add_lock_steps};
 use oncesink_sql::plan::{EqualKeys, RecordPosition, TopicMappings};
 
 use crate::block::{Block, BlockBuilder};
@@ -68,11 +68,13 @@ impl EncodedBatch {
 
     pub(crate) fn new(changes: &BatchChanges<Table>, attempt: Attempt) -> Self {
         let mut steps = changes.steps();
+        steps.iter_mut().for_each(|step| step.gather_groups(LONG_RUN_ROWS));
+        add_lock_steps(&mut steps, statement::locks_in_order);
+
         // Locking in advance only makes deadlocks rarer, which is not worth a scan.
         steps.retain(|step| {
             step.operation != Operation::Lock || !step.table_changes.table.scans_for(&step.table_changes.key)
         });
-        steps.iter_mut().for_each(|step| step.gather_groups(LONG_RUN_ROWS));
         let runs = Vec::from_iter(
             steps
                 .iter()

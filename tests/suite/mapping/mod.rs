@@ -8,6 +8,7 @@ mod debezium_types;
 mod envelopes;
 mod expressions;
 mod fixture;
+mod lock_order;
 mod natural_keys;
 mod ordinary_tables;
 mod partial_upserts;

@@ -109,11 +109,13 @@ async fn each_row_is_read_once_on_postgres() {
         );
         let mut fixture = Fixture::new(schema.url(), schema.url(), &setup, UPSERT).await;
 
-        assert!(fixture.write((1..=RECORDS as i32).rev().map(|ext| (ext, COMPLETE))).await.is_empty());
+        // The lowest key is deleted and created again. The keys still ascend, so no lock step reads them.
+        let writes = (1..=RECORDS as i32).rev().map(|ext| (ext, COMPLETE));
+        assert!(fixture.write([(1, TOMBSTONE)].into_iter().chain(writes)).await.is_empty());
 
         // A session reports its counts when it ends.
         drop(fixture);
-        let statistics = TableStatistics::after_writes(schema.url(), "t", ROWS + RECORDS).await;
+        let statistics = TableStatistics::after_writes(schema.url(), "t", ROWS + RECORDS + 1).await;
         assert_eq!(statistics.rows_read, RECORDS, "{partitions}");
     }
 }

@@ -25,11 +25,12 @@ use oncesink_sql::internal::sink::{MissingRow, Operation, StepRow};
 use oncesink_sql::plan::Table as _;
 use oncesink_sql::statement::Statement;
 
-use super::by_key;
 use super::forecast::{Expected, Forecast};
 use super::preflight::IndexedOperations;
 use super::replies::{self, Check, ExpectedReply};
 use super::sql_builder::SqlBuilder;
+use super::{by_key, locking_join};
+use crate::catalog::unique;
 use crate::custom_sql;
 use crate::sink::{Step, TableChanges};
 use crate::store::script::Command;
@@ -154,6 +155,14 @@ impl<'p> Script<'p> {
         }
 
         match operation {
+            // A list of keys would be locked in the order of the index, which differs from ours for texts.
+            Operation::Lock
+                if step.is_ordered && unique::is_searchable(&table_changes.table, &table_changes.key) =>
+            {
+                let is_mariadb = self.is_mariadb;
+                let keys_max = locking_join::keys_max(table_changes);
+                self.add_unchecked(step, rows, keys_max, &|sql, rows| sql.lock_in_order(rows, is_mariadb))
+            }
             // Lock the rows with a locking query that only counts them.
             Operation::Lock => self.add_unchecked(step, rows, rows_max, &SqlBuilder::count),
             // Use DELETE, because TRUNCATE commits implicitly.
@@ -408,6 +417,13 @@ impl<'p> Script<'p> {
             Some(Box::new(DataError { reason: Reason::TooLong, table: Some(table), column: None }));
         failure
     }
+}
+
+/// Returns whether the statements for a step lock its rows in the order in which they are listed.
+/// [`Script::add_update`] may look some rows up before it updates the others, if they differ in these ways.
+pub(super) fn locks_in_order(step: &Step<'_>) -> bool {
+    let kind = |row: &StepRow<'_>| (row.sources.is_empty(), row.has_changes(step.table_changes));
+    step.operation != Operation::Update || step.rows.iter().all(|row| kind(row) == kind(&step.rows[0]))
 }
 
 /// Returns the EXECUTE of the prepared statement `name`, with the session variables of the `nth` row.

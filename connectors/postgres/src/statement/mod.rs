@@ -24,7 +24,7 @@ use oncesink_sql::internal::sink::{MissingRow, Operation};
 use oncesink_sql::plan::Mode;
 
 use crate::catalog::SequenceColumn;
-use crate::sink::{Run, TableChanges};
+use crate::sink::{Run, Step, TableChanges};
 
 /// The maximum number of parameters in one statement. It fits the protocol's 16-bit count even if signed.
 pub(crate) const PARAMETERS_MAX: usize = 32_000;
@@ -103,6 +103,12 @@ pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
         Operation::Delete => deletes(run),
         Operation::Update => updates(run),
     }
+}
+
+/// Returns whether the statements for a step lock its rows in the order in which they are listed. A DELETE of
+/// several rows takes them in an order that the planner chooses, whereas an UPDATE follows a locking query.
+pub(crate) fn locks_in_order(step: &Step<'_>) -> bool {
+    step.operation != Operation::Delete || step.is_ordered
 }
 
 /// Returns whether the run has several rows, and they must take effect one after another.

@@ -13,6 +13,7 @@ mod database;
 mod duplicates;
 mod guards;
 mod leading_zeros;
+mod locks;
 mod lookup;
 mod missing_rows;
 mod open;
@@ -35,6 +36,7 @@ use oncesink_engine::{
 
 pub use self::changes::{BatchChanges, TableChanges};
 pub use self::database::{Database, StoredOffsetRow};
+pub use self::locks::add_lock_steps;
 pub use self::outcome::{BatchSummary, MissingRow};
 pub use self::runs::Run;
 pub use self::search::{Findings, Search};

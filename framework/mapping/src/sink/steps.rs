@@ -19,6 +19,9 @@
 //! 2. It gives each of their rows an operation, and sorts the rows.
 //! 3. It makes one step of the consecutive rows that have the same entry and the same operation.
 //!
+//! A connector with row locks then calls [`add_lock_steps`](super::add_lock_steps), because only it knows in
+//! which order its statements lock rows.
+//!
 //! Invariant: a connector runs the steps in order, and decides only how to send them.
 
 use std::borrow::Cow;
