@@ -72,9 +72,11 @@ pub struct Table {
     pub(crate) kinds: Vec<Option<ColumnType>>,
     /// For each column, the protocol type in which its values are sent.
     pub(crate) wire_types: Vec<WireType>,
-    /// The index of the AUTO_INCREMENT column, if the server would replace a 0 in it with a generated number.
-    /// It is `None` under the SQL mode NO_AUTO_VALUE_ON_ZERO.
+    /// The index of the AUTO_INCREMENT column.
     pub(crate) auto_increment: Option<usize>,
+    /// Whether the server stores a 0 in that column, instead of replacing it with a generated number. That
+    /// needs the SQL mode NO_AUTO_VALUE_ON_ZERO, which only a custom sink can set in our session.
+    pub(crate) stores_zero_id: bool,
     /// The same as `auto_increment`, but only if our account may read, lock and insert that column. An upsert
     /// can then reuse the ID of an existing row, instead of using up a new number.
     pub(crate) copyable_id: Option<usize>,
@@ -119,10 +121,14 @@ impl Table {
         self.definition.starts_with("CREATE TEMPORARY")
     }
 
-    /// Returns whether frequent upserts could use up all AUTO_INCREMENT numbers. It is always false under
-    /// NO_AUTO_VALUE_ON_ZERO, because `auto_increment` is then `None`.
+    /// Returns whether frequent upserts could use up all AUTO_INCREMENT numbers.
     pub(crate) fn ids_can_run_out(&self) -> bool {
         self.auto_increment.is_some_and(|id| !self.columns[id].type_name.starts_with("bigint"))
+    }
+
+    /// Returns whether the server would replace a 0 in this column with a generated number.
+    fn replaces_zero(&self, column: usize) -> bool {
+        self.auto_increment == Some(column) && !self.stores_zero_id
     }
 
     /// Returns the type of a column, if the sink can write it.
@@ -190,7 +196,7 @@ impl plan::Table for Table {
 
         let start = out.len();
         value::encode(kind, cell, form, out)?;
-        if self.auto_increment == Some(column) && is_zero(kind, out.get(start..).unwrap_or_default()) {
+        if self.replaces_zero(column) && is_zero(kind, out.get(start..).unwrap_or_default()) {
             return Err(ConversionError::new(
                 Reason::OutOfRange,
                 "0, which AUTO_INCREMENT would replace with a generated number,",
@@ -207,7 +213,7 @@ impl plan::Table for Table {
         }
 
         // Returning false leaves the value to `encode`, which reports the error.
-        let would_generate_id = self.auto_increment == Some(column) && is_zero(kind, &out[start..]);
+        let would_generate_id = self.replaces_zero(column) && is_zero(kind, &out[start..]);
         !would_generate_id
     }
 

@@ -498,8 +498,9 @@ fn add_column(
         until_2106: session.until_2106,
     });
     let auto_increment = extra.contains("auto_increment");
-    if auto_increment && !session.zero {
+    if auto_increment {
         table.auto_increment = Some(table.columns.len());
+        table.stores_zero_id = session.zero;
     }
     let not_null = text(row, "nullable")?.as_deref() == Some("NO");
     // MariaDB reports the default NULL as a word.

@@ -1,6 +1,9 @@
 //! Values that the server considers equal are the same key, within a batch and across batches.
 
+use oncesink::plan::Config;
+use oncesink::sqlx::Executor;
 use oncesink::{Class, SinkError};
+use oncesink_mysql::Tables;
 
 use crate::fixture::{Fixture, batch, keyed};
 
@@ -289,4 +292,25 @@ async fn many_non_ascii_keys_are_compared_in_several_queries_on_mysql() {
 
     fixture.write(&sink, &mut batch(&values)).await.unwrap();
     assert_eq!(fixture.rows("SELECT concat(count(*), ' ', min(n), max(n)) FROM t").await, ["1500 22"]);
+}
+
+/// Only a custom sink can set this SQL mode, because every session begins with a mode of our own.
+#[tokio::test]
+async fn existing_rows_use_up_no_ids_if_a_session_stores_the_id_zero() {
+    const CONFIG: &str = r#"{"table":{"mode":"upsert","key":["ext"],"key_from":"value","delete":"none"}}"#;
+    let table = "CREATE TABLE t (id tinyint AUTO_INCREMENT PRIMARY KEY, ext int NOT NULL UNIQUE, n int)";
+    let fixture = Fixture::new("zero_id", table).await;
+
+    let mut tx = fixture.begin().await;
+    tx.sql().execute("SET sql_mode = CONCAT(@@sql_mode, ',NO_AUTO_VALUE_ON_ZERO')").await.unwrap();
+    let config: Config = serde_json::from_str(CONFIG).unwrap();
+    let sink = Tables::open(&config, &["t".to_owned()], &mut tx).await.unwrap();
+
+    sink.write(&mut tx, &batch(&[r#"{"id":0,"ext":0,"n":1}"#])).await.unwrap();
+    sink.write(&mut tx, &batch(&[r#"{"ext":1,"n":1}"#])).await.unwrap();
+    sink.write(&mut tx, &batch(&[r#"{"ext":0,"n":2}"#, r#"{"ext":1,"n":2}"#])).await.unwrap();
+    fixture.write_in(tx, &sink, &batch(&[r#"{"ext":2,"n":2}"#])).await.unwrap();
+
+    let rows = fixture.rows("SELECT concat(id, ' ', n) FROM t ORDER BY ext").await;
+    assert_eq!(rows, ["0 2", "1 2", "2 2"]);
 }
