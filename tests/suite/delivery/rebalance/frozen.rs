@@ -184,9 +184,11 @@ async fn owner_frozen_after_unanswered_commit_duplicates_nothing<P: TestDatabase
     resume_and_check_recovery(pipeline, frozen, successor).await;
 }
 
+/// Neither the server nor the successor may end the frozen session here. The claim then keeps waiting for the
+/// offset row, however long the test takes to notice that.
 async fn owner_frozen_with_commit_in_flight_duplicates_nothing<P: TestDatabaseServer>() {
     let (pipeline, proxy, frozen) = start_owner_with_fault::<P>("commit_sent", |topic| {
-        (Point::CommitOf(P::writing(topic)), Action::Hold)
+        (Point::CommitOf(P::writing(topic)), Action::HoldAlive)
     })
     .await;
     proxy.wait_for(|seen| seen.held == 1).await;
@@ -194,12 +196,20 @@ async fn owner_frozen_with_commit_in_flight_duplicates_nothing<P: TestDatabaseSe
     wait_for_transaction(&pipeline, "idle in transaction", "").await;
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 0);
 
-    let successor = pipeline.run();
+    let successor_proxy = Proxy::start(pipeline.schema.url());
+    for termination in ["pg_terminate_backend", "KILL "] {
+        successor_proxy.arm_times(u32::MAX, Point::Statement(termination.into()), Action::CutBefore);
+    }
+    let successor = pipeline.run_through(successor_proxy.url());
+
     // The COMMIT arrives while the successor's claim waits for the offset row. The claim must then read the
     // offset that this COMMIT stores.
     wait_for_transaction(&pipeline, "waiting", "FOR UPDATE").await;
+    let commits_before = proxy.seen().commits_applied;
     proxy.release();
-    eventually_within(TIMEOUT, async || proxy.seen(), |seen| seen.commits_applied > 0).await;
+    proxy.wait_for(|seen| seen.commits_applied > commits_before).await;
+
+    successor_proxy.disarm();
     pipeline.wait_until_owns(&successor, |owned| owned == i64::from(PARTITIONS)).await;
     resume_and_check_recovery(pipeline, frozen, successor).await;
 }

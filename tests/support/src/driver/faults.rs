@@ -14,7 +14,7 @@ pub async fn inject(proxy: &Proxy, point: Point, action: Action) -> Result<(), S
     let count = || match action {
         Action::CutBefore | Action::CutAfter => proxy.seen().cuts,
         Action::StallBefore | Action::StallMidway | Action::StallAfter => proxy.seen().stalls,
-        Action::Hold | Action::Delay(_) => proxy.seen().held,
+        Action::Hold | Action::HoldAlive | Action::Delay(_) => proxy.seen().held,
         Action::ReplaceText(..) => panic!("the proxy does not count {action:?}"),
     };
 

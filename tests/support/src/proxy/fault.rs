@@ -40,6 +40,8 @@ pub enum Action {
     Delay(Duration),
     /// Holds the message until it is released, and then forwards it even if the client has disconnected.
     Hold,
+    /// Like `Hold`, but keeps the server from ending the session for being idle.
+    HoldAlive,
     /// Replaces a text in the message with another of the same length, to imitate a server that does not know
     /// it.
     ReplaceText(&'static str, &'static str),

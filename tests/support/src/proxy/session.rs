@@ -7,6 +7,7 @@
 use std::future::pending;
 use std::io;
 use std::sync::{Mutex, MutexGuard};
+use std::time::Duration;
 
 use bytes::BytesMut;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -234,7 +235,25 @@ impl Requests<'_> {
                 let _held = Held::new(self.shared);
                 let _ = releases.changed().await;
             }
+            Action::HoldAlive => self.hold_alive().await?,
             Action::ReplaceText(..) => {}
+        }
+        Ok(())
+    }
+
+    /// Waits for a release. Meanwhile, it keeps sending a message that has no effect and gets no response.
+    async fn hold_alive(&mut self) -> io::Result<()> {
+        const FLUSH: &[u8] = b"H\0\0\0\x04";
+        const CLOSE_UNKNOWN_STATEMENT: &[u8] = b"\x05\0\0\0\x19\0\0\0\0";
+        let message = match self.shared.protocol {
+            Protocol::Postgres => FLUSH,
+            Protocol::Mysql => CLOSE_UNKNOWN_STATEMENT,
+        };
+
+        let mut releases = self.shared.releases.subscribe();
+        let _held = Held::new(self.shared);
+        while tokio::time::timeout(Duration::from_secs(1), releases.changed()).await.is_err() {
+            self.to_server.write_all(message).await?;
         }
         Ok(())
     }
