@@ -62,6 +62,7 @@ pub(crate) struct Settings {
     pub(crate) summarized_tables: Vec<String>,
     pub(crate) stopped_partitions: usize,
     pub(crate) ignore_live_costs: bool,
+    pub(crate) counts_retries: bool,
     pub(crate) production: Option<Production>,
     /// The limits by the name of their cost.
     pub(crate) limits: BTreeMap<String, Limit>,

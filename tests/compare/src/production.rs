@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::production::{
-    Application, IdleConnections, PartitionLock, PartitionedTable, ReplicatedMysql, TableStatistics, has_jit,
-    relation_locks,
+    Application, IdleConnections, KEY, PartitionLock, PartitionedTable, ReplicatedMysql, TableStatistics,
+    has_jit, relation_locks,
 };
 use serde::Deserialize;
 
@@ -37,6 +37,21 @@ struct ApplicationSettings {
     key: String,
     counter: String,
     keys: NonZeroU64,
+    rows_per_transaction: Option<NonZeroU64>,
+}
+
+impl ApplicationSettings {
+    /// Returns a transaction that increments the counters of several rows, in the order of their keys.
+    fn transaction(&self, rows: u64, kind: Kind) -> String {
+        let Self { table, key, counter, keys, .. } = self;
+        let update = |nth| {
+            format!("UPDATE {table} SET {counter} = {counter} + 1 WHERE {key} = {KEY} + {nth} * {keys};")
+        };
+        let updates = String::from_iter((0..rows).map(update));
+
+        // Postgres runs one request as one transaction. After BEGIN, an error would need a ROLLBACK.
+        kind.choose(updates.clone(), format!("BEGIN; {updates} COMMIT"))
+    }
 }
 
 impl Production {
@@ -77,7 +92,10 @@ pub(crate) async fn create_table(deployment: &Deployment, database: &mut Databas
 /// Starts the application, if the deployment has one.
 pub(crate) async fn start_application(deployment: &Deployment, url: &str) -> Option<Application> {
     let settings = deployment.settings.production.as_ref()?.application.as_ref()?;
-    let statements = Application::updates_and_deletes(&settings.table, &settings.key, &settings.counter);
+    let statements = match settings.rows_per_transaction {
+        Some(rows) => vec![settings.transaction(rows.get(), deployment.kind)],
+        None => Application::updates_and_deletes(&settings.table, &settings.key, &settings.counter),
+    };
 
     Some(Application::start(url, APPLICATION_CONNECTIONS, statements, 0..=settings.keys.get() - 1).await)
 }

@@ -9,6 +9,7 @@ use oncesink_test_support::postgres::{Pooler, Postgres};
 use oncesink_test_support::process::Process;
 use oncesink_test_support::production::cpu_time;
 use oncesink_test_support::proxy::DelayProxy;
+use oncesink_test_support::scrape::Http;
 
 use super::{POLL_EVERY, Run, STALL_LIMIT, command, section};
 use crate::database::Position;
@@ -171,6 +172,10 @@ impl Run<'_> {
         if let Some(peak) = peaks.max() {
             self.outcome.add_cost("memory in MiB", peak, 32);
         }
+
+        if self.deployment.settings.counts_retries && self.outcome.stall.is_none() {
+            self.outcome.add_cost("retries", retries(&sinks.processes).await, 0);
+        }
     }
 
     fn add_cpu_cost(&mut self, name: &str, before: Duration) {
@@ -236,4 +241,13 @@ impl Run<'_> {
             return Progress { stall, partitions_behind: waiting, writing_time };
         }
     }
+}
+
+/// Returns how many transactions the processes have retried, as after a deadlock or a lock timeout.
+async fn retries(processes: &[Process]) -> u64 {
+    let mut retries = 0.0;
+    for process in processes {
+        retries += Http::of(process).await.scrape().await.sum("oncesink_retries_total", &[]);
+    }
+    retries as u64
 }
