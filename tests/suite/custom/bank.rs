@@ -19,6 +19,8 @@ use crate::harness::{self, CommandOutput, TIMEOUT, TestDatabase, TestPipeline, c
 pub(super) trait Sql: Send + 'static {
     async fn number(&mut self, sql: &str) -> sqlx::Result<i64>;
     async fn run(&mut self, sql: &str) -> sqlx::Result<()>;
+    /// Runs a query with this number of parameters.
+    async fn bind(&mut self, parameters: usize) -> sqlx::Result<()>;
 }
 
 pub(super) trait BankDatabase: TestDatabase {
@@ -39,6 +41,14 @@ macro_rules! databases {
 
             async fn run(&mut self, sql: &str) -> sqlx::Result<()> {
                 sqlx::Executor::execute(self, sql).await.map(drop)
+            }
+
+            async fn bind(&mut self, parameters: usize) -> sqlx::Result<()> {
+                let mut query = sqlx::QueryBuilder::new("SELECT 1 WHERE 1 IN (0");
+                for _ in 0..parameters {
+                    query.push(", ").push_bind(0_i64);
+                }
+                query.push(")").build().execute(self).await.map(drop)
             }
         }
     )+};

@@ -10,7 +10,9 @@ use crate::harness::{Mysql, on_all, on_pooler};
 
 on_all!(
     bad_records_become_dead_letters_and_are_replayed_through_the_handler,
-    a_batch_handler_can_reject_with_or_without_naming_the_record
+    a_batch_handler_can_reject_with_or_without_naming_the_record,
+    #[ignore = "slow"]
+    a_batch_with_too_many_parameters_is_split
 );
 on_pooler!(
     #[ignore = "slow"]
@@ -49,6 +51,20 @@ async fn a_batch_handler_can_reject_with_or_without_naming_the_record<P: BankDat
     in_time(bank.consumer().on_batch(&bank.topic, pay_all).run_to_end()).await.unwrap();
     assert_eq!(bank.dead_letters().await, ["1 unique", "3 rejected:empty", "4 rejected:no_funds"]);
     assert_eq!(bank.balance(0).await, 35);
+}
+
+async fn a_batch_with_too_many_parameters_is_split<P: BankDatabase>() {
+    async fn insert_all<C: Sql>(db: &mut C, payments: Vec<Payment>) -> HandlerResult {
+        db.bind(10_000 * payments.len()).await?;
+        let ids = Vec::from_iter(payments.iter().map(|payment| format!("({})", payment.id)));
+        Ok(db.run(&format!("INSERT INTO payments VALUES {}", ids.join(", "))).await?)
+    }
+    let bank = Bank::<P>::new(1, 0).await;
+    bank.send((0..10).map(|id| (id, 0, 1))).await;
+
+    in_time(bank.consumer().on_batch(&bank.topic, insert_all).run_to_end()).await.unwrap();
+
+    assert_eq!(bank.payments().await, 10);
 }
 
 #[tokio::test(flavor = "multi_thread")]

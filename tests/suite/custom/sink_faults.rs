@@ -19,7 +19,9 @@ on_all!(
     #[slow_on(mysql, sqlite)]
     bug_in_a_sink_stops_only_its_partition_at_its_record,
     #[slow_on(mysql, sqlite)]
-    hanging_sink_gets_the_full_timeout_for_its_batch_and_for_its_record
+    hanging_sink_gets_the_full_timeout_for_its_batch_and_for_its_record,
+    #[slow_on(mysql, sqlite)]
+    batch_with_too_many_parameters_is_split
 );
 
 #[derive(Clone, Copy, Default, PartialEq)]
@@ -31,6 +33,7 @@ enum Fault {
     Slow,
     MissingTable,
     LockedRow,
+    ManyParameters,
 }
 
 #[derive(Default)]
@@ -96,6 +99,10 @@ impl<D: HandlerDatabase<Connection: Sql>> Sink<D> for FaultySink {
 
     async fn write(&self, tx: &mut D::Tx, batch: &Batch) -> Result<Written, SinkError> {
         let db = D::connection(tx);
+        if self.fault == Fault::ManyParameters {
+            db.bind(10_000 * batch.len()).await?;
+        }
+
         for record in batch.records() {
             let payment: Payment = record.json()?;
             if self.fault == Fault::None {
@@ -198,6 +205,17 @@ async fn hanging_sink_gets_the_full_timeout_for_its_batch_and_for_its_record<P: 
     let hangs = sink.seen.hangs.lock().unwrap();
     let full_timeouts = hangs.iter().filter(|hang| hang.as_secs() >= 3).count();
     assert!(hangs.len() > 2 && full_timeouts == 2, "{hangs:?}");
+}
+
+async fn batch_with_too_many_parameters_is_split<P: BankDatabase>() {
+    let bank = Bank::<P>::new(1, 0).await;
+    send_ten_each(&bank).await;
+    let sink = FaultySink { fault: Fault::ManyParameters, ..FaultySink::default() };
+
+    run_during(vec![task(&bank, &sink, "", "")], reaches(&bank, 0, 10, "", "")).await;
+
+    assert_eq!(bank.payments().await, 10);
+    assert!(bank.dead_letters().await.is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]

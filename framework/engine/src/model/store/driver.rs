@@ -10,6 +10,10 @@ use sqlx::error::DatabaseError;
 
 use crate::model::error::{Class, DataError, Failure, FailureCause, Reason, SinkError};
 use crate::model::store::operator_rules::CommandError;
+use crate::model::suspicion::SuspectedCause;
+
+/// sqlx has no variant for this error, so only its text identifies it.
+const TOO_MANY_PARAMETERS: &str = "too many arguments for query";
 
 impl From<sqlx::Error> for Failure {
     fn from(error: sqlx::Error) -> Self {
@@ -46,8 +50,13 @@ impl Failure {
                 failure.session_alive = true;
                 failure
             }
-            // A value that cannot be bound is a data error, such as text with a NUL or more parameters than
-            // the protocol allows.
+            // The Postgres driver has sent nothing. A smaller batch may fit, so the writer must search for it.
+            sqlx::Error::Protocol(message) if message.contains(TOO_MANY_PARAMETERS) => {
+                let message = "a statement has more than the 65,535 parameters that Postgres allows";
+                let failure = Self { session_alive: true, ..Self::new(Class::SickObject, message) };
+                failure.suspecting(SuspectedCause::Unexplained, "too_many_parameters", None)
+            }
+            // A value that cannot be bound is a data error.
             sqlx::Error::Encode(_) | sqlx::Error::InvalidArgument(_) => {
                 let mut failure = Self::new(Class::BadRecord, "a value cannot be sent to the database");
                 failure.data =
