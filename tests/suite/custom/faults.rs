@@ -24,7 +24,7 @@ on_pooler!(
     a_bug_stops_only_its_partition_at_its_record
 );
 
-async fn insert(db: &mut impl Sql, payment: &Payment) -> HandlerResult {
+pub(super) async fn insert(db: &mut impl Sql, payment: &Payment) -> HandlerResult {
     Ok(db.run(&format!("INSERT INTO payments VALUES ({})", payment.id)).await?)
 }
 

@@ -1,5 +1,6 @@
 //! Handlers, and custom sinks that are embedded in a program.
 
+mod abandoned_queries;
 mod after_commit;
 mod bank;
 mod concurrency;

@@ -23,7 +23,7 @@ use crate::model::sink::Sink;
 use crate::model::store::{Store, begin_for};
 use crate::runtime::writer::attempt::WriteAttempt;
 
-/// How long a rollback may take before its connection is closed instead.
+/// How long a rollback may take before its session is ended instead.
 const ROLLBACK_MAX: Duration = Duration::from_secs(1);
 /// How long it may take to end an abandoned session from another connection.
 const END_SESSION_MAX: Duration = Duration::from_secs(10);
@@ -491,9 +491,18 @@ fn timeout_failure(name: &str, after: Duration) -> Failure {
     Failure::new(Class::Timeout, format!("{name}: no answer within {} s", after.as_secs()))
 }
 
-/// Rolls back, and returns the session if that has succeeded in time.
+/// Rolls back, and returns the session if that has succeeded in time. A rollback that takes longer may be
+/// waiting for a statement that custom code has left running, so its session is ended.
 async fn roll_back<S: Store>(store: &Arc<S>, tx: S::Tx) -> Option<S::Session> {
-    tokio::time::timeout(ROLLBACK_MAX, store.rollback(tx)).await.unwrap_or(None)
+    let session_id = S::tx_session_id(&tx);
+
+    match tokio::time::timeout(ROLLBACK_MAX, store.rollback(tx)).await {
+        Ok(session) => session,
+        Err(_timeout) => {
+            abandon_session(store, session_id);
+            None
+        }
+    }
 }
 
 /// Ends a session from another connection, in the background. A session that was dropped in the middle of a
