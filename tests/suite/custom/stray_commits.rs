@@ -1,6 +1,7 @@
 //! After a procedure has committed by itself, the commands lead an operator to the right rows.
 
 use oncesink_test_support::eventually_within;
+use oncesink_test_support::postgres::Schema;
 
 use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestPipeline};
 
@@ -78,4 +79,26 @@ async fn dead_letters_stay_pending_after_a_procedure_has_committed_in_a_replay()
     pipeline.cli("reset @/0 --to 20 --expect 20 --reason test").await.assert_success();
     pipeline.cli("dead-letters replay").await.assert_success();
     assert_applied_once(&pipeline, 20).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_partition_waits_while_its_procedure_commits_on_postgres() {
+    let mut pipeline = TestPipeline::<Schema>::create("stray", 1).await;
+    pipeline.sink_lines = "table.sql = 'CALL apply(:seq)'\ntable.unknown_fields = 'ignore'".to_owned();
+    let procedure = |end: &str| {
+        format!(
+            "CREATE OR REPLACE PROCEDURE apply(n bigint) LANGUAGE plpgsql
+             AS 'BEGIN INSERT INTO applied VALUES (n); {end} END'"
+        )
+    };
+    pipeline.schema.execute(&format!("CREATE TABLE applied (seq bigint); {}", procedure("COMMIT;"))).await;
+    pipeline.produce(5).await;
+
+    let _running = pipeline.run();
+    pipeline.wait_for_rows_in("kafka_offsets WHERE state = 'blocked' AND last_offset = 0", 1).await;
+    assert_eq!(pipeline.schema.count("applied").await, 0);
+
+    pipeline.schema.execute(&procedure("")).await;
+    pipeline.wait_for_rows_in("kafka_offsets WHERE last_offset = 5", 1).await;
+    assert_eq!(pipeline.schema.count("applied").await, 5);
 }
