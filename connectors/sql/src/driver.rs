@@ -165,11 +165,6 @@ pub trait DriverSession: Send + Sync + 'static {
         Ok(())
     }
 
-    /// Returns whether a failed call has found the transaction ended, which an earlier call may have done.
-    fn suspects_earlier_call(&self) -> bool {
-        false
-    }
-
     /// If a rejection needs a confirmation, begins the transaction for it and returns true.
     async fn restart_without_conflicts(
         &mut self,

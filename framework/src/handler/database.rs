@@ -29,13 +29,6 @@ pub trait HandlerDatabase: OperableStore {
         Ok(false)
     }
 
-    /// Returns whether a failed call has found the transaction ended, which an earlier call may have done.
-    /// After a restart of the transaction, each call is then checked.
-    #[doc(hidden)]
-    fn may_have_ended_transaction(_tx: &Self::Tx) -> bool {
-        false
-    }
-
     /// Returns the qualified name of the outbox, if the connection would not find it otherwise.
     #[doc(hidden)]
     fn outbox(_tx: &Self::Tx) -> Option<Arc<str>> {
@@ -60,10 +53,6 @@ impl HandlerDatabase for crate::postgres::Postgres {
     async fn restart_without_conflicts(tx: &mut Self::Tx, patience: Duration) -> Result<bool, Failure> {
         tx.restart_without_conflicts(patience).await?;
         Ok(true)
-    }
-
-    fn may_have_ended_transaction(tx: &Self::Tx) -> bool {
-        tx.suspects_earlier_call()
     }
 }
 

@@ -3,7 +3,7 @@
 //! A batch is decoded first, and its handlers are then called inside the writer's transaction.
 //!
 //! If a call fails, the transaction is always rolled back. On Postgres, the call may be repeated first, to
-//! find out what has really happened. See [`repetition`].
+//! confirm a rejection. See [`repetition`].
 //!
 //! Invariant: handlers see the records in the order of the batch, on which the writer's rules for rejected
 //! records rely.

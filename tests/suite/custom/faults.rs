@@ -8,7 +8,7 @@ use anyhow::anyhow;
 use oncesink::handler::HandlerResult;
 use oncesink::sqlx::{self, PgConnection};
 
-use super::bank::{Bank, BankDatabase, Payment, Sql, in_time};
+use super::bank::{Bank, BankDatabase, Calls, Payment, Sql, in_time};
 use crate::harness::{on_all, on_pooler};
 
 on_all!(
@@ -163,6 +163,26 @@ async fn a_statement_that_hangs_is_ended_and_its_record_can_be_skipped() {
     };
     in_time(bank.consumer().option("timeout", "2 s").on(&bank.topic, sleepy).run_until(steps)).await.unwrap();
     assert_eq!(bank.payments().await, 19);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_later_error_does_not_hide_a_rollback_that_happens_only_once() {
+    async fn rolls_back_once(db: &mut PgConnection, payment: Payment, calls: &Calls) -> HandlerResult {
+        if calls.fetch_add(1, Ordering::Relaxed) == 2 {
+            db.run("ROLLBACK").await?;
+        }
+        if payment.cents == 8 {
+            db.run("INSERT INTO accounts VALUES (0, 0)").await?;
+        }
+        Ok(db.run("UPDATE accounts SET cents = cents + 1 WHERE id = 0").await?)
+    }
+    let bank = <Bank>::new(1, 0).await;
+    send_ten_each(&bank).await;
+
+    in_time(bank.consumer().on(&bank.topic, rolls_back_once).run_to_end()).await.unwrap_err();
+
+    reaches(&bank, 0, 0, "paused", "may have committed rows").await;
+    assert_eq!(bank.balance(0).await, 6, "the records at offsets 2 to 7 must be applied only once");
 }
 
 async fn an_error_that_may_pass_is_retried_and_can_be_skipped<P: BankDatabase>() {

@@ -1,11 +1,16 @@
 //! Nested transactions and savepoints have the same effects on Postgres and MySQL.
 
+use std::sync::atomic::Ordering;
+use std::task::Poll;
+
+use oncesink::Isolation;
 use oncesink::handler::HandlerResult;
 use oncesink::mysql::SqlExecutor;
 use oncesink::sqlx::{Connection, PgConnection};
 use oncesink::testing::{HandlerOutcome, HandlerTest};
 
-use super::bank::{Bank, BankDatabase, Sql};
+use super::bank::{Bank, BankDatabase, Calls, Payment, Sql, in_time};
+use super::faults::{reaches, send_ten_each};
 use crate::harness::{Mysql, TestDatabase};
 
 const DUPLICATE: &str = "INSERT INTO accounts VALUES (0, 0)";
@@ -86,4 +91,54 @@ async fn a_savepoint_does_not_hide_an_earlier_error_in_a_procedure_on_mysql() {
     let mut test = bank.consumer().on("t", call).test().await.unwrap();
     let error = test.send("t", "\"rollback\"").await.unwrap_err().to_string();
     assert!(error.contains("a procedure or a trigger"), "{error}");
+}
+
+/// Polls a future once, and then drops it. Returns false if it has completed nevertheless.
+async fn cancel(work: impl Future) -> bool {
+    let mut work = std::pin::pin!(work);
+    std::future::poll_fn(|context| Poll::Ready(work.as_mut().poll(context).is_pending())).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cancelled_commit_undoes_no_other_record_on_postgres() {
+    async fn pay(db: &mut PgConnection, payment: Payment) -> HandlerResult {
+        db.run(&format!("INSERT INTO payments VALUES ({})", payment.id)).await?;
+        match payment.cents {
+            1 => drop(db.begin().await?.run(DUPLICATE).await),
+            8 => while !cancel(db.begin().await?.commit()).await {},
+            _ => {}
+        }
+        Ok(())
+    }
+
+    for isolation in [Isolation::Serializable, Isolation::ReadCommitted] {
+        let bank = <Bank>::new(1, 0).await;
+        send_ten_each(&bank).await;
+        let consumer = bank.consumer().isolation(isolation).on(&bank.topic, pay);
+
+        consumer.run_until(reaches(&bank, 0, 8, "blocked", "commit() of a nested")).await.unwrap();
+
+        assert_eq!(bank.payments().await, 8, "{isolation:?}");
+    }
+}
+
+/// A row's `xmin` is the subtransaction that has inserted it, and each check of a call begins a new one.
+#[tokio::test(flavor = "multi_thread")]
+async fn calls_that_leave_no_savepoint_are_neither_checked_nor_repeated_on_postgres() {
+    async fn pay(db: &mut PgConnection, payment: Payment, calls: &Calls) -> HandlerResult {
+        calls.fetch_add(1, Ordering::Relaxed);
+        db.begin().await?.commit().await?;
+        Ok(db.run(&format!("INSERT INTO payments VALUES ({})", payment.id)).await?)
+    }
+
+    for isolation in [Isolation::Serializable, Isolation::ReadCommitted] {
+        let bank = <Bank>::new(1, 0).await;
+        send_ten_each(&bank).await;
+
+        in_time(bank.consumer().isolation(isolation).on(&bank.topic, pay).run_to_end()).await.unwrap();
+
+        let subtransactions = "SELECT count(DISTINCT xmin::text) FROM payments";
+        assert!(bank.pipeline.schema.number(subtransactions).await < 10, "{isolation:?}");
+        assert_eq!(bank.calls(), 10, "{isolation:?}");
+    }
 }

@@ -170,12 +170,12 @@ impl DriverSession for PoolSession {
     async fn begin(&mut self, db: &mut dyn DriverConnection, isolation: Isolation) -> Result<(), Failure> {
         let level = if isolation == Isolation::Serializable { "SERIALIZABLE" } else { "READ COMMITTED" };
         self.isolation = isolation;
-        self.guard = Guard::for_custom_code();
+        self.guard = Guard::for_custom_code(&self.store.left_savepoints);
         db.execute(&format!("{}; {}", self.settings(level), self.guard.start())).await
     }
 
     async fn advance(&mut self, db: &mut dyn DriverConnection, steps: &[Step]) -> Result<Vec<bool>, Failure> {
-        self.guard.note_steps(&self.names.offsets, steps);
+        self.guard.note_steps(&self.names.offsets, &self.store.group, steps);
 
         let place = "concat(o.topic, '/', o.partition_id) AS value";
         let statement = match self.isolation {
@@ -270,10 +270,6 @@ impl DriverSession for PoolSession {
         let pack =
             |columns: &[&str]| format!("json_build_array(({})::text)::text", columns.join(")::text, ("));
         driver::unpack(&self.query_shared(db, &driver::with_packed_columns(query, pack), values).await?)
-    }
-
-    fn suspects_earlier_call(&self) -> bool {
-        self.guard.suspects_earlier_call
     }
 
     fn outbox(&self) -> Option<Arc<str>> {

@@ -19,12 +19,6 @@ impl Tx {
         Ok(())
     }
 
-    /// Returns whether a failed call has found the transaction ended, which an earlier call may have done.
-    #[doc(hidden)]
-    pub fn suspects_earlier_call(&self) -> bool {
-        self.guard.suspects_earlier_call
-    }
-
     /// Rolls back, and begins a transaction that has no serialization failures and no lock timeout. That one
     /// has not advanced the offsets, and cannot commit.
     #[doc(hidden)]

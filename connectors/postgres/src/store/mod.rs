@@ -38,6 +38,7 @@ mod dead_letters;
 mod driver;
 mod guard;
 mod handlers;
+mod left_savepoints;
 mod serializable;
 mod tx;
 pub use tx::Tx;
@@ -77,6 +78,7 @@ use uuid::Uuid;
 
 use self::control_transaction::ControlTransaction;
 use self::guard::Guard;
+use self::left_savepoints::LeftSavepoints;
 use self::names::OffsetsTableName;
 use self::session_settings::SessionSettings;
 use self::sharing::PostgresDriver;
@@ -115,6 +117,7 @@ pub struct Postgres {
     pool: PoolMember<PostgresDriver>,
     /// Whether a table may run a user's queries, as in a trigger.
     has_user_queries: Arc<AtomicBool>,
+    left_savepoints: LeftSavepoints,
     /// See [`Self::sessions_ended`].
     sessions_ended: AtomicU64,
     /// The cached summaries that `status` and `monitor` show.
@@ -169,6 +172,7 @@ impl Postgres {
             is_replica: false,
             pool: PoolMember::new(servers.iter().map(sharing::address)),
             has_user_queries: Arc::default(),
+            left_savepoints: LeftSavepoints::default(),
             sessions_ended: AtomicU64::new(0),
             summaries: offsets::Summaries::default(),
         })
@@ -423,7 +427,7 @@ oncesink_sql::with_shared_methods! {
         async fn begin(&self, session: Session, statements: Statements) -> Result<Tx, Failure> {
             let guard = match statements {
                 Statements::Known => Guard::default(),
-                Statements::Foreign => Guard::for_custom_code(),
+                Statements::Foreign => Guard::for_custom_code(&self.left_savepoints),
             };
             self.begin_rows(session, statements, guard).await
         }
@@ -434,7 +438,8 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn begin_serializable(&self, session: Session) -> Result<Tx, Failure> {
-            let open_transaction = |session, sql| tx::begin_rows(session, sql, Guard::for_custom_code());
+            let guard = Guard::for_custom_code(&self.left_savepoints);
+            let open_transaction = |session, sql| tx::begin_rows(session, sql, guard.clone());
 
             let mut tx = self.begin_on(session, SessionSettings::begin_serializable, open_transaction).await?;
             tx.is_serializable = true;
@@ -447,7 +452,7 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
-            tx.guard.note_steps(&tx.session.names.offsets, steps);
+            tx.guard.note_steps(&tx.session.names.offsets, &self.group, steps);
             if tx.is_serializable {
                 return serializable::advance(tx, &self.group, steps).await;
             }

@@ -100,7 +100,9 @@ impl Failure {
         self
     }
 
-    pub(crate) fn is_invalid_statement(&self) -> bool {
+    /// Returns whether the statement itself is wrong.
+    #[doc(hidden)]
+    pub fn is_invalid_statement(&self) -> bool {
         let mark = self.source.as_ref().and_then(|source| source.downcast_ref::<SuspectedCauseMarker>());
         mark.is_some_and(|mark| mark.is_invalid_statement) || self.has_cause(FailureCause::InvalidStatement)
     }

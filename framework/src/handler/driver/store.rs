@@ -323,10 +323,6 @@ impl<D: Driver> HandlerDatabase for DriverStore<D> {
         tx.session.restart_without_conflicts(&mut tx.db, patience).await
     }
 
-    fn may_have_ended_transaction(tx: &DriverTx<D>) -> bool {
-        tx.session.suspects_earlier_call()
-    }
-
     fn outbox(tx: &DriverTx<D>) -> Option<Arc<str>> {
         tx.session.outbox()
     }

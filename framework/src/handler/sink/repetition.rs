@@ -1,16 +1,14 @@
-//! Repeats the calls of a batch after one has failed, to find out what has really happened.
+//! Repeats the calls of a batch after one has rejected a record, to confirm that the record is bad.
 //!
-//! On Postgres, a handler has the driver's own connection, so we see only the errors that it returns. Such an
-//! error can hide two things:
-//!
-//! - A *stray commit* has stored rows without their offsets. A retry would write those rows twice.
-//! - A *rejection*, which makes a record bad, may really be caused by a concurrent transaction.
+//! On Postgres, a handler has the driver's own connection, so we see only the errors that it returns. A
+//! *rejection*, which makes a record bad, may really be caused by a concurrent transaction.
 //!
 //! Before a repetition, `restart_without_conflicts` rolls back the rows and the advanced offsets. It then
 //! begins a transaction that cannot commit, at READ COMMITTED and without a lock timeout. The other databases
 //! need no repetition, and do not restart.
 //!
-//! Invariant: a repetition decides only which error is reported. Nothing that it writes is stored.
+//! Invariant: a repetition decides only which error is reported. Nothing that it writes is stored, unless the
+//! handler sends ROLLBACK and then writes.
 
 use std::time::Duration;
 
@@ -34,12 +32,6 @@ impl<D: HandlerDatabase> HandlerSink<D> {
         error: SinkError,
         took: Duration,
     ) -> SinkError {
-        if D::may_have_ended_transaction(tx)
-            && let Err(worse_error) = self.ensure_no_stray_commit(tx, batch, took).await
-        {
-            return worse_error;
-        }
-
         // A retry with a time limit, from `retry_for`, becomes a rejection when its time is up.
         let is_limited_retry = custom_sink::record_with_retry_limit(&error).is_some();
         if custom_sink::is_rejection(&error) || is_limited_retry {
@@ -47,29 +39,6 @@ impl<D: HandlerDatabase> HandlerSink<D> {
         }
 
         error
-    }
-
-    /// Finds out which call has ended the transaction, and fails if it was not the one that has failed.
-    ///
-    /// For example, call 1 sends ROLLBACK and returns success. Postgres then commits each statement of call 2
-    /// by itself, which is a stray commit. If call 3 fails, we only see that the transaction has ended. That
-    /// would be harmless if call 3 had sent the ROLLBACK.
-    async fn ensure_no_stray_commit(
-        &self,
-        tx: &mut D::Tx,
-        batch: &Batch,
-        took: Duration,
-    ) -> Result<(), SinkError> {
-        // From now on, `TopicHandler::call` also asks the server after each successful call whether the
-        // transaction is still open. That is normally omitted, because it costs a round trip.
-        D::restart_without_conflicts(tx, repetition_time_limit(took)).await?;
-
-        match self.call_handlers(tx, batch, self.decode(batch)?).await {
-            // That check reports a stray commit as a failure that ends the session. Any other such failure,
-            // as for a cancelled call, must reach the writer too.
-            Err(SinkError::Failed(failure)) if !failure.session_alive => Err(failure.into()),
-            _ => Ok(()),
-        }
     }
 
     /// Returns the error to report for a rejection or a limited retry.

@@ -104,6 +104,15 @@ impl CallSupervisor {
     /// on.
     pub async fn examine<T>(
         &self,
+        call: EndedCall<T>,
+        records: &[Record<'_>],
+        probe: Option<&mut dyn TransactionProbe>,
+    ) -> Result<T, SinkError> {
+        self.compare_with_transaction(call, records, probe).await.map_err(|error| self.blame_code(error))
+    }
+
+    async fn compare_with_transaction<T>(
+        &self,
         EndedCall { result, took }: EndedCall<T>,
         records: &[Record<'_>],
         mut probe: Option<&mut dyn TransactionProbe>,
@@ -127,7 +136,7 @@ impl CallSupervisor {
                 self.time_limit.succeeded(took);
                 Ok(value)
             }
-            Err(SinkError::Failed(failure)) => Err(self.classify(failure, records, took)),
+            Err(SinkError::Failed(failure)) => Err(self.blame_slow_record(failure, records, took)),
             Err(bad) => Err(bad),
         };
 
@@ -167,7 +176,9 @@ impl CallSupervisor {
     }
 
     /// Recognizes the database errors that show a fault of the code.
-    fn classify(&self, failure: Failure, records: &[Record<'_>], took: Duration) -> SinkError {
+    fn blame_code(&self, error: SinkError) -> SinkError {
+        let SinkError::Failed(failure) = error else { return error };
+
         if failure.is_invalid_statement() {
             let message = format!(
                 "{} sent an invalid statement: {failure}. Check its SQL, and call bind once for each parameter",
@@ -179,7 +190,11 @@ impl CallSupervisor {
             return self.continued_after(&failure).into();
         }
 
-        // The database's own statement timeout can be shorter than the limit of the call.
+        failure.into()
+    }
+
+    /// Recognizes the database's own statement timeout, which can be shorter than the limit of the call.
+    fn blame_slow_record(&self, failure: Failure, records: &[Record<'_>], took: Duration) -> SinkError {
         let is_slow = failure.class == Class::Timeout && records.len() == 1 && took >= SLOW_CALL;
         if is_slow && !failure.has_suspicion() { self.overdue(records, took) } else { failure.into() }
     }
