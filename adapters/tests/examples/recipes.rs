@@ -8,7 +8,8 @@ use std::time::Duration;
 use anyhow::{anyhow, ensure};
 use oncesink::handler::standard::{after_commit, retry_for};
 use oncesink::handler::{Consumer, ConsumerError, Event};
-use oncesink::sqlx::{self, PgConnection};
+use oncesink::sqlx::{self, Connection, PgConnection};
+use tokio::time::timeout;
 use tracing::Instrument;
 use tracing_opentelemetry::OpenTelemetrySpanExt;
 
@@ -37,6 +38,27 @@ async fn place(db: &mut PgConnection, order: Order) -> anyhow::Result<()> {
     Ok(())
 }
 
+async fn place_all(db: &mut PgConnection, orders: Vec<Order>) -> anyhow::Result<()> {
+    let ids = Vec::from_iter(orders.iter().map(|order| order.id));
+    let products = Vec::from_iter(orders.iter().map(|order| order.product));
+
+    let insert = sqlx::query("INSERT INTO orders (id, product) SELECT * FROM unnest($1, $2)");
+    insert.bind(ids).bind(products).execute(db).await?;
+    Ok(())
+}
+
+async fn reserve(db: &mut PgConnection, order: Order) -> anyhow::Result<()> {
+    let insert = sqlx::query("INSERT INTO reservations VALUES ($1)").bind(order.product);
+
+    let mut nested = db.begin().await?;
+    match timeout(Duration::from_secs(1), insert.execute(&mut *nested)).await? {
+        Ok(_) => nested.commit().await?,
+        Err(sqlx::Error::Database(error)) if error.is_unique_violation() => nested.rollback().await?,
+        Err(error) => return Err(error.into()),
+    }
+    Ok(())
+}
+
 async fn cancel(db: &mut PgConnection, order: Order, cache: &Cache) -> anyhow::Result<()> {
     sqlx::query("DELETE FROM orders WHERE id = $1").bind(order.id).execute(db).await?;
 
@@ -62,5 +84,6 @@ async fn traced(db: &mut PgConnection, order: Event<Order>) -> anyhow::Result<()
 /// Handles orders and their cancellations until the process is stopped.
 pub async fn run(cache: Cache) -> Result<(), ConsumerError> {
     let consumer = Consumer::postgres("orders", "${env:KAFKA}", "${env:DATABASE_URL}").state(cache);
+    let consumer = consumer.on_batch("imports", place_all).on("reservations", reserve);
     consumer.on("orders", traced).on("cancellations", cancel).dead_letters().run().await
 }
