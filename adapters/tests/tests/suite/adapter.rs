@@ -9,9 +9,11 @@ use oncesink::mysql::Mysql;
 use oncesink::postgres::Postgres;
 use oncesink_sea_orm::SeaOrm;
 use oncesink_sqlx::Sqlx;
-use sea_orm::{ConnectOptions, ConnectionTrait, DatabaseTransaction, DbErr, TransactionTrait};
+use sea_orm::{ConnectOptions, ConnectionTrait, DatabaseTransaction, DbErr, Statement, TransactionTrait};
 use sqlx::pool::PoolOptions;
 use sqlx::{Acquire, AssertSqlSafe};
+
+use crate::fixture::cancel;
 
 pub(crate) type SqlxPostgres = Sqlx<sqlx::Postgres>;
 pub(crate) type SqlxMysql = Sqlx<sqlx::MySql>;
@@ -35,6 +37,15 @@ pub(crate) trait Adapter: Driver + Sized {
     /// Runs statements in a nested transaction, ignores their errors, and commits it. They are separated by
     /// ` | `, and those with the prefix `nested: ` get another level.
     async fn run_within_nested(tx: &mut Self::Transaction, steps: &str) -> anyhow::Result<()>;
+
+    /// Begins a nested transaction, and cancels that.
+    async fn cancel_begin(tx: &mut Self::Transaction);
+
+    /// Begins a nested transaction, and cancels its commit.
+    async fn cancel_commit(tx: &mut Self::Transaction) -> anyhow::Result<()>;
+
+    /// Runs a statement whose parameters are all zero.
+    async fn run_with_zeros(tx: &mut Self::Transaction, sql: &str, parameters: usize) -> anyhow::Result<()>;
 
     /// Returns the driver's error for a row that does not exist.
     fn no_row() -> anyhow::Error;
@@ -78,6 +89,28 @@ macro_rules! sqlx_adapter {
                     }
                 }
                 Ok(outer.commit().await?)
+            }
+
+            async fn cancel_begin(tx: &mut Self::Transaction) {
+                while !cancel(tx.begin()).await {}
+            }
+
+            async fn cancel_commit(tx: &mut Self::Transaction) -> anyhow::Result<()> {
+                while !cancel(tx.begin().await?.commit()).await {}
+                Ok(())
+            }
+
+            async fn run_with_zeros(
+                tx: &mut Self::Transaction,
+                sql: &str,
+                parameters: usize,
+            ) -> anyhow::Result<()> {
+                let mut query = sqlx::query(AssertSqlSafe(sql));
+                for _ in 0..parameters {
+                    query = query.bind(0_i64);
+                }
+                query.execute(&mut **tx).await?;
+                Ok(())
             }
 
             fn no_row() -> anyhow::Error {
@@ -128,6 +161,25 @@ macro_rules! sea_orm_adapter {
                     }
                 }
                 Ok(outer.commit().await?)
+            }
+
+            async fn cancel_begin(tx: &mut DatabaseTransaction) {
+                while !cancel(tx.begin()).await {}
+            }
+
+            async fn cancel_commit(tx: &mut DatabaseTransaction) -> anyhow::Result<()> {
+                while !cancel(tx.begin().await?.commit()).await {}
+                Ok(())
+            }
+
+            async fn run_with_zeros(
+                tx: &mut DatabaseTransaction,
+                sql: &str,
+                parameters: usize,
+            ) -> anyhow::Result<()> {
+                let zeros = vec![sea_orm::Value::from(0_i64); parameters];
+                tx.execute_raw(Statement::from_sql_and_values(tx.get_database_backend(), sql, zeros)).await?;
+                Ok(())
             }
 
             fn no_row() -> anyhow::Error {
@@ -227,6 +279,18 @@ impl<A: Adapter> Adapter for WithoutCodes<A> {
 
     async fn run_within_nested(tx: &mut A::Transaction, steps: &str) -> anyhow::Result<()> {
         A::run_within_nested(tx, steps).await.map_err(without_code_in_anyhow::<A>)
+    }
+
+    async fn cancel_begin(tx: &mut A::Transaction) {
+        A::cancel_begin(tx).await;
+    }
+
+    async fn cancel_commit(tx: &mut A::Transaction) -> anyhow::Result<()> {
+        A::cancel_commit(tx).await.map_err(without_code_in_anyhow::<A>)
+    }
+
+    async fn run_with_zeros(tx: &mut A::Transaction, sql: &str, parameters: usize) -> anyhow::Result<()> {
+        A::run_with_zeros(tx, sql, parameters).await.map_err(without_code_in_anyhow::<A>)
     }
 
     fn no_row() -> anyhow::Error {

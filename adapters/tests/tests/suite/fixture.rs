@@ -3,6 +3,7 @@
 use std::marker::PhantomData;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::Poll;
 use std::time::Duration;
 
 use anyhow::bail;
@@ -12,10 +13,13 @@ use oncesink::handler::{Consumer, Health};
 use oncesink_test_support::database::{Database, Session};
 use oncesink_test_support::kafka::{Kafka, Record};
 use oncesink_test_support::{Servers, eventually_within};
+use tokio::time::timeout;
 
 use crate::adapter::Adapter;
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(90);
+/// How long the steps `abandon` and `time out` wait for their statement.
+pub(crate) const PATIENCE: Duration = Duration::from_millis(50);
 
 /// `applied` has no key, so that a record that is applied twice shows.
 const TABLES: &str = "CREATE TABLE applied (id bigint);
@@ -51,6 +55,10 @@ pub(crate) async fn run_steps<A: Adapter>(
                 result?;
             }
             Some(("within nested", steps)) => A::run_within_nested(tx, steps).await?,
+            Some(("abandon", sql)) => drop(timeout(PATIENCE, A::run(tx, sql)).await),
+            Some(("time out", sql)) => timeout(PATIENCE, A::run(tx, sql)).await??,
+            Some(("cancel", "begin")) => A::cancel_begin(tx).await,
+            Some(("cancel", "commit")) => A::cancel_commit(tx).await?,
             Some(("emit", text)) => A::emit(tx, text).await?,
             Some(("fail", "no row")) => return Err(A::no_row()),
             Some(("fail", "panic")) => panic!("on purpose"),
@@ -59,6 +67,13 @@ pub(crate) async fn run_steps<A: Adapter>(
         }
     }
     Ok(())
+}
+
+/// Polls a future once, and then drops it. Returns false if it has completed nevertheless, which happens when
+/// the server replies while this thread is preempted.
+pub(crate) async fn cancel(work: impl Future) -> bool {
+    let mut work = std::pin::pin!(work);
+    std::future::poll_fn(|context| Poll::Ready(work.as_mut().poll(context).is_pending())).await
 }
 
 pub(crate) fn apply(id: i64) -> String {
@@ -159,5 +174,5 @@ pub(crate) async fn wait_for_problem(health: &Health, text: &str) -> String {
 }
 
 pub(crate) async fn in_time<T>(work: impl Future<Output = T>) -> T {
-    tokio::time::timeout(TIMEOUT, work).await.expect("an end within the deadline")
+    timeout(TIMEOUT, work).await.expect("an end within the deadline")
 }

@@ -1,17 +1,12 @@
 //! A handler that ends its transaction skips and repeats no record, on an adapter and on our own driver.
 
-use std::task::Poll;
-
-use anyhow::bail;
-use oncesink::handler::standard::reject;
 use oncesink::handler::{Consumer, HandlerDatabase};
-use oncesink::mysql::SqlExecutor;
-use oncesink::sqlx::{Connection, Executor, PgConnection};
 use oncesink_test_support::kafka::Record;
 
 use self::Outcome::{Applied, DeadLetter, NeedsReset, Stopped};
 use crate::adapter::{Adapter, SqlxMysql, SqlxPostgres, on};
 use crate::fixture::{Calls, DUPLICATE, Fixture, apply, in_time, record, wait_for_problem};
+use crate::own_driver::{mysql, on_drivers, postgres};
 
 /// What becomes of the faulty record.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -25,6 +20,9 @@ enum Outcome {
 }
 
 const STRAY: &str = "INSERT INTO applied VALUES (100)";
+
+const CONFLICT: &str = "DO $$ BEGIN RAISE serialization_failure; END $$";
+const SLOW_FAILURE: &str = "abandon: SELECT pg_sleep(0.3); SELECT 1 / 0";
 
 const PROCEDURES: &str = "
     CREATE PROCEDURE commits() BEGIN START TRANSACTION; INSERT INTO applied VALUES (100); COMMIT; END;
@@ -43,9 +41,10 @@ fn faults(is_mysql: bool, is_own_driver: bool) -> Vec<(&'static [&'static str], 
             (&["ignore: COMMIT", STRAY], NeedsReset),
             (&["ROLLBACK", STRAY], NeedsReset),
             (&["ROLLBACK; BEGIN"], NeedsReset),
-            (&["ROLLBACK", "fail: reject"], DeadLetter),
-            (&["ROLLBACK", DUPLICATE], DeadLetter),
-            (&["ignore: COMMIT", "fail: reject"], DeadLetter),
+            // The call for the first record could have ended the transaction just as well.
+            (&["ROLLBACK", "fail: reject"], NeedsReset),
+            (&["ROLLBACK", DUPLICATE], NeedsReset),
+            (&["ignore: COMMIT", "fail: reject"], NeedsReset),
             (&["CLOSE ALL"], Applied),
         ];
     }
@@ -65,6 +64,24 @@ fn faults(is_mysql: bool, is_own_driver: bool) -> Vec<(&'static [&'static str], 
         // Only an adapter's session is read-only after the rollback.
         (&["CALL logs()"], if is_own_driver { NeedsReset } else { Stopped }),
         (&["CREATE TEMPORARY TABLE brief (id int); DROP TEMPORARY TABLE brief"], Applied),
+    ]
+}
+
+/// Returns the steps of handlers that fail on Postgres without ending their transaction, with their outcome.
+fn ordinary_failures() -> Vec<(&'static [&'static str], Outcome)> {
+    vec![
+        (&["fail: reject"], DeadLetter),
+        (&["fail: panic"], Stopped),
+        (&[DUPLICATE], DeadLetter),
+        (&["SELEC 1"], Stopped),
+        (&["ROLLBACK TO SAVEPOINT absent"], Stopped),
+        (&["ignore: SELECT 1 / 0", "fail: reject"], DeadLetter),
+        (&["nested: SELECT 1 / 0"], DeadLetter),
+        (&["ignore nested: SELECT 1 / 0"], Applied),
+        (&["ignore nested: SELECT 1 / 0", "fail: reject"], DeadLetter),
+        // These leave an error unread.
+        (&[SLOW_FAILURE, "fail: reject"], DeadLetter),
+        (&["cancel: commit", "fail: reject"], DeadLetter),
     ]
 }
 
@@ -127,74 +144,64 @@ async fn an_ended_transaction_is_found_without_error_codes<A: Adapter>() {
     }
 }
 
-/// Polls a future once, and then drops it. Returns false if it has completed nevertheless, which happens when
-/// the server replies while this thread is preempted.
-async fn cancel(work: impl Future) -> bool {
-    let mut work = std::pin::pin!(work);
-    std::future::poll_fn(|context| Poll::Ready(work.as_mut().poll(context).is_pending())).await
-}
-
-macro_rules! own_driver {
-    ($database:ident, $adapter:ty, $connection:ty) => {
-        mod $database {
-            use super::*;
-
-            async fn run_steps(db: &mut $connection, steps: Vec<String>) -> anyhow::Result<()> {
-                for step in steps {
-                    match step.split_once(": ") {
-                        Some(("ignore", sql)) => drop(db.execute(sql).await),
-                        Some(("cancel", _)) => while !cancel(db.begin()).await {},
-                        Some(("fail", _)) => bail!(reject("refused")),
-                        _ => _ = db.execute(&*step).await?,
-                    }
-                }
-                Ok(())
-            }
-
-            pub(super) fn consumer(fixture: &Fixture<$adapter>) -> Consumer<impl HandlerDatabase, Calls> {
-                let consumer = Consumer::$database(&fixture.topic, fixture.kafka.bootstrap(), &fixture.url);
-                consumer.state(Calls::default()).on(&fixture.topic, run_steps).migrate()
-            }
-
-            #[tokio::test(flavor = "multi_thread")]
-            async fn a_faulty_handler_skips_and_repeats_no_record_on_our_own_driver() {
-                for (steps, expected) in faults(<$adapter>::IS_MYSQL, true) {
-                    let fixture = new_fixture().await;
-                    assert_outcome(&fixture, consumer(&fixture), steps, expected).await;
-                }
-            }
-        }
-    };
-}
-
-own_driver!(postgres, SqlxPostgres, PgConnection);
-own_driver!(mysql, SqlxMysql, SqlExecutor);
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_cancelled_begin_affects_only_its_own_record() {
-    async fn on_adapter(
-        tx: &mut sqlx::Transaction<'_, sqlx::Postgres>,
-        steps: Vec<String>,
-    ) -> anyhow::Result<()> {
-        for step in steps {
-            match step.split_once(": ") {
-                Some(_) => while !cancel(sqlx::Connection::begin(&mut **tx)).await {},
-                None => _ = sqlx::raw_sql(sqlx::AssertSqlSafe(step)).execute(&mut **tx).await?,
-            }
-        }
-        Ok(())
+#[tokio::test(flavor = "multi_thread")]
+async fn a_faulty_handler_skips_and_repeats_no_record_on_our_own_postgres_driver() {
+    for (steps, expected) in faults(false, true) {
+        let fixture = new_fixture::<SqlxPostgres>().await;
+        assert_outcome(&fixture, postgres::consumer(&fixture), steps, expected).await;
     }
-    let steps = ["cancel: begin", STRAY];
+}
 
-    let fixture = new_fixture().await;
-    assert_outcome(&fixture, postgres::consumer(&fixture), &steps, NeedsReset).await;
-    assert!(!fixture.applied().await.contains(&2));
+#[tokio::test(flavor = "multi_thread")]
+async fn a_faulty_handler_skips_and_repeats_no_record_on_our_own_mysql_driver() {
+    for (steps, expected) in faults(true, true) {
+        let fixture = new_fixture::<SqlxMysql>().await;
+        assert_outcome(&fixture, mysql::consumer(&fixture), steps, expected).await;
+    }
+}
 
-    let fixture = new_fixture::<SqlxPostgres>().await;
-    let (driver, _) = SqlxPostgres::connect(&fixture.url, 1).await;
-    let consumer = Consumer::with_driver(&fixture.topic, fixture.kafka.bootstrap(), &fixture.url, driver);
-    let consumer = consumer.state(Calls::default()).on(&fixture.topic, on_adapter).migrate();
-    assert_outcome(&fixture, consumer, &steps, NeedsReset).await;
+on_drivers!(an_ordinary_failure_needs_no_reset: own_postgres, sqlx_postgres, sea_orm_postgres);
+async fn an_ordinary_failure_needs_no_reset<A: Adapter, D: HandlerDatabase>(
+    consumer: impl AsyncFn(&Fixture<A>) -> Consumer<D, Calls>,
+) {
+    for (steps, expected) in ordinary_failures() {
+        let fixture = new_fixture::<A>().await;
+        assert_outcome(&fixture, consumer(&fixture).await, steps, expected).await;
+    }
+}
+
+on!(a_rejection_needs_no_reset_without_error_codes: uncoded_postgres);
+async fn a_rejection_needs_no_reset_without_error_codes<A: Adapter>() {
+    for (steps, expected) in ordinary_failures() {
+        if steps.last() == Some(&"fail: reject") {
+            let fixture = new_fixture::<A>().await;
+            assert_outcome(&fixture, fixture.consumer().await, steps, expected).await;
+        }
+    }
+}
+
+on_drivers!(the_first_call_can_roll_back_and_reject: own_postgres, sqlx_postgres, sea_orm_postgres);
+async fn the_first_call_can_roll_back_and_reject<A: Adapter, D: HandlerDatabase>(
+    consumer: impl AsyncFn(&Fixture<A>) -> Consumer<D, Calls>,
+) {
+    let fixture = new_fixture::<A>().await;
+    fixture.send(0, &[&apply(0), "ROLLBACK", "fail: reject"]).await;
+    fixture.send_numbers(0, 1..3).await;
+
+    in_time(consumer(&fixture).await.dead_letters().run_to_end()).await.unwrap();
+
+    assert_eq!(fixture.applied().await, [1, 2]);
+    assert_eq!(fixture.dead_letters().await, ["0 rejected:refused"]);
+}
+
+on_drivers!(a_cancelled_begin_affects_only_its_own_record: own_postgres, sqlx_postgres);
+async fn a_cancelled_begin_affects_only_its_own_record<A: Adapter, D: HandlerDatabase>(
+    consumer: impl AsyncFn(&Fixture<A>) -> Consumer<D, Calls>,
+) {
+    let fixture = new_fixture::<A>().await;
+
+    assert_outcome(&fixture, consumer(&fixture).await, &["cancel: begin", STRAY], NeedsReset).await;
+
     assert!(!fixture.applied().await.contains(&2));
 }
 
@@ -209,16 +216,27 @@ async fn a_rollback_is_found_when_a_dead_letter_follows_it<A: Adapter>() {
     assert_eq!(fixture.lines("SELECT last_offset, state FROM kafka_offsets").await, ["0 stopped"]);
 }
 
-on!(a_later_rejection_does_not_hide_a_rollback: sqlx_postgres);
-async fn a_later_rejection_does_not_hide_a_rollback<A: Adapter>() {
-    let fixture = new_fixture::<A>().await;
-    let records = [record(0, &["ROLLBACK"]), record(0, &[&apply(1)]), record(0, &["fail: reject"])];
-    fixture.kafka.produce(&fixture.topic, records).await;
+on_drivers!(a_later_failure_does_not_hide_a_rollback: own_postgres, sqlx_postgres, sea_orm_postgres);
+async fn a_later_failure_does_not_hide_a_rollback<A: Adapter, D: HandlerDatabase>(
+    consumer: impl AsyncFn(&Fixture<A>) -> Consumer<D, Calls>,
+) {
+    for (ending, failure) in [
+        ("ROLLBACK", "fail: reject"),
+        ("ROLLBACK", "fail: panic"),
+        ("ROLLBACK", CONFLICT),
+        ("ROLLBACK", "nested: SELECT 1"),
+        ("cancel: begin", DUPLICATE),
+    ] {
+        let fixture = new_fixture::<A>().await;
+        let records = [record(0, &[ending]), record(0, &[&apply(1)]), record(0, &[failure])];
+        fixture.kafka.produce(&fixture.topic, records).await;
 
-    in_time(fixture.consumer().await.dead_letters().run_to_end()).await.unwrap_err();
+        in_time(consumer(&fixture).await.dead_letters().run_to_end()).await.unwrap_err();
 
-    assert_eq!(fixture.lines("SELECT last_offset, state FROM kafka_offsets").await, ["0 paused"]);
-    assert!(fixture.applied().await.len() <= 1);
+        let stored = fixture.lines("SELECT last_offset, state FROM kafka_offsets").await;
+        assert_eq!(stored, ["0 paused"], "{ending}, {failure}");
+        assert!(fixture.applied().await.len() <= 1, "{ending}, {failure}");
+    }
 }
 
 on!(a_commit_after_closing_all_cursors_stops_the_partition: sqlx_postgres);

@@ -1,5 +1,6 @@
 //! Tests every adapter on real servers. scripts/adapters runs them.
 
+mod accidents;
 mod adapter;
 mod binary_log;
 mod commands;
@@ -10,4 +11,5 @@ mod faults;
 mod fixture;
 mod guard;
 mod kit;
+mod own_driver;
 mod pool;
