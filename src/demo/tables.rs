@@ -58,10 +58,12 @@ pub(super) fn is_marked(path: &Path) -> Result<bool, CliError> {
     Ok(mark.is_ok_and(|mark| mark == APPLICATION_ID))
 }
 
-/// Returns the ids of all rows.
+/// Returns the ids of all rows, and leaves the file complete without its log.
 pub(super) fn ids(path: &Path, DemoTable { name, id }: DemoTable) -> Result<Vec<String>, CliError> {
     let ids = runtime()?.block_on(async {
-        let mut connection = options(path).read_only(true).connect().await?;
+        let mut connection = options(path).connect().await?;
+        sqlx::raw_sql("PRAGMA wal_checkpoint(TRUNCATE)").execute(&mut connection).await?;
+
         let ids = sqlx::query_scalar(&format!("SELECT {id} FROM {name}")).fetch_all(&mut connection).await?;
         connection.close().await?;
         Ok::<_, sqlx::Error>(ids)

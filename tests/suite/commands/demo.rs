@@ -59,6 +59,11 @@ async fn demo_prints_its_result_and_its_sqlite_file_can_be_queried() {
     let oncesink = out.lines().rfind(|line| line.starts_with("oncesink")).expect("a line");
     assert_eq!(oncesink.split_whitespace().collect::<Vec<_>>(), ["oncesink", "3,000", "0", "0"]);
 
+    for log in ["demo.db-wal", "demo-naive.db-wal"] {
+        let bytes = fs::metadata(process.folder().join(log)).map_or(0, |log| log.len());
+        assert_eq!(bytes, 0, "{log} must be empty or absent");
+    }
+
     let query = |sql: &str| {
         let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_oncesink"));
         command.current_dir(process.folder()).args(["demo", "query", sql]).output().expect("a query")

@@ -108,6 +108,14 @@ impl File {
         self.value(&format!("SELECT count(*) FROM {table}")).await
     }
 
+    /// Returns a copy of the file without its log. Another process makes it, so that this one keeps its locks.
+    pub fn copy_without_log(&self) -> Self {
+        let copy = Self::new("copy");
+        let copied = std::process::Command::new("cp").arg(self.path()).arg(copy.path()).status();
+        assert!(copied.expect("running cp").success(), "copying {}", self.path().display());
+        copy
+    }
+
     /// Installs a trigger that rejects any rewind of a stored offset that no event records. The tables
     /// `kafka_offsets` and `oncesink_events` must exist.
     pub async fn guard_offsets(&self) {

@@ -18,6 +18,7 @@ mod sql_transaction;
 mod session;
 pub use session::{Session, SessionId};
 
+mod checkpoint;
 mod write_queue;
 
 mod control_transaction;
@@ -42,6 +43,7 @@ mod storage;
 mod classify;
 
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -57,6 +59,7 @@ use oncesink_sql::internal::bookkeeping;
 use oncesink_sql::internal::offsets::{self, OwnTableNames};
 use uuid::Uuid;
 
+use self::checkpoint::Checkpoint;
 use self::control_transaction::ControlTransaction;
 use self::lock::ProcessLock;
 use self::session::SessionOptions;
@@ -88,6 +91,8 @@ pub struct Sqlite {
     /// An idle session for the short queries that run every second. It is taken out while in use, so a
     /// cancelled call drops it too.
     spare: Mutex<Option<Session>>,
+    /// Whether a writing transaction has begun since the last [`Checkpoint`].
+    has_written: AtomicBool,
     named: Mutex<Option<Instant>>,
     read_only: bool,
     summaries: offsets::Summaries,
@@ -119,6 +124,7 @@ impl Sqlite {
             queue: OnceLock::new(),
             is_replica: false,
             spare: Mutex::new(None),
+            has_written: AtomicBool::new(false),
             named: Mutex::new(None),
             read_only: false,
             summaries: offsets::Summaries::default(),
@@ -190,6 +196,8 @@ impl Sqlite {
     /// created.
     async fn write(&self, timeout: Duration, create: bool) -> Result<ControlTransaction, Failure> {
         let session = self.open(write_queue::ATTEMPT, timeout, create).await?;
+        self.has_written.store(true, Ordering::SeqCst);
+
         let waiting = async {
             let turn = write_queue::wait(self.queue(), Some(timeout)).await?;
             ControlTransaction::writing(session, Arc::clone(&self.names), turn, timeout).await
@@ -217,6 +225,14 @@ impl Sqlite {
     /// Keeps a session as the spare for the next short query.
     fn keep_spare(&self, session: Session) {
         *self.spare.lock().unwrap_or_else(PoisonError::into_inner) = Some(session);
+    }
+
+    /// Returns the checkpoint for the writes since the last one, or `None` if there were no writes.
+    fn take_checkpoint(&self) -> Option<Checkpoint> {
+        self.has_written.swap(false, Ordering::SeqCst).then(|| Checkpoint {
+            path: self.path.clone(),
+            spare: self.spare.lock().unwrap_or_else(PoisonError::into_inner).take(),
+        })
     }
 
     /// Adds the holder of the write lock to a SQLITE_BUSY failure.
@@ -260,6 +276,19 @@ impl Sqlite {
     }
 }
 
+/// Completes the file after a command or a replay. A sink cannot rely on this, because its threads may still
+/// hold the store when the process exits.
+impl Drop for Sqlite {
+    fn drop(&mut self) {
+        let Some(checkpoint) = self.take_checkpoint() else { return };
+
+        match std::thread::Builder::new().spawn(|| checkpoint.run()) {
+            Ok(thread) => drop(thread.join()),
+            Err(error) => tracing::warn!("{}: cannot start a checkpoint: {error}", self.path.display()),
+        }
+    }
+}
+
 oncesink_sql::with_shared_methods! {
     impl Store for Sqlite {
         type Session = Session;
@@ -294,6 +323,13 @@ oncesink_sql::with_shared_methods! {
             self.take_process_lock(&self.group)
         }
 
+        async fn on_sink_end(&self) {
+            if let Some(checkpoint) = self.take_checkpoint() {
+                // This fails only if the runtime shuts down, or after a panic that has been reported.
+                let _ = tokio::task::spawn_blocking(|| checkpoint.run()).await;
+            }
+        }
+
         fn session_id(session: &Session) -> SessionId {
             session.id()
         }
@@ -325,6 +361,8 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn begin(&self, session: Session, _: Statements) -> Result<Tx, Failure> {
+            self.has_written.store(true, Ordering::SeqCst);
+
             let turn = write_queue::wait(self.queue(), None).await?;
             let begun = tx::begin(session, Arc::clone(&self.names), turn, self.timeout).await;
             begun.map_err(|failure| self.with_lock_holder(failure))

@@ -121,6 +121,11 @@ pub trait Store: Send + Sync + 'static {
         Ok(())
     }
 
+    /// Finishes the work that must precede the exit of the process. It is called after a sink's last write.
+    /// The store may be used again afterwards.
+    #[doc(hidden)]
+    async fn on_sink_end(&self) {}
+
     /// Returns `Some` only if this store keeps its offsets in Kafka. Such a store commits them in the name of
     /// the consumer, and so needs the consumer's seat in its group: the member id, generation and partitions.
     /// The consumer publishes them through the returned handle.

@@ -107,6 +107,10 @@ macro_rules! forward_store {
                 self.store.take_possession().await
             }
 
+            async fn on_sink_end(&self) {
+                self.store.on_sink_end().await;
+            }
+
             fn seat(&self) -> Option<SharedGroupMembership> {
                 self.store.seat()
             }

@@ -97,14 +97,17 @@ impl SinkTask {
         let name = Arc::clone(&settings.name);
         let shared = Arc::clone(&live);
         let start = Box::new(move |settings, share, shutdown| -> SinkFuture {
-            Box::pin(supervise::<_, ErasedSink>(
-                settings,
-                share,
-                store.clone(),
-                config.clone(),
-                shared.clone(),
-                shutdown,
-            ))
+            let (store, config, live) = (store.clone(), config.clone(), shared.clone());
+            Box::pin(async move {
+                let outcome =
+                    supervise::<_, ErasedSink>(settings, share, store.clone(), config, live, shutdown).await;
+
+                // A database that has not answered a COMMIT must not delay the end any further.
+                if !matches!(outcome, SinkOutcome::DrainPassed) {
+                    store.on_sink_end().await;
+                }
+                outcome
+            })
         });
         Self { name, live, settings, records_gauges: false, restarts: false, start }
     }
