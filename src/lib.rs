@@ -146,6 +146,8 @@ impl Command {
     }
 
     fn execute(self, arguments: CliArguments) -> Result<Exit, CliError> {
+        signals::emulate_default_actions()?;
+
         let CliArguments { config: path, json, command } = arguments;
         if let CliCommand::Completions { shell } = command {
             return commands::completions::run(shell, ResultPrinter { json });

@@ -21,7 +21,8 @@ jobs:
     # Debian packages every program that the tests need. The runner's own MySQL would keep MariaDB from being installed.
     container:
       image: rust:1.95.0-bookworm
-      options: --init
+      # The tests that run the command as PID 1 create namespaces.
+      options: --init --privileged
     steps:
       - uses: actions/checkout@v6
       - uses: ./.github/actions/test-tools

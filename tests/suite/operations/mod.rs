@@ -10,6 +10,7 @@ mod logs;
 mod many_sinks;
 mod metrics;
 mod monitor;
+mod pid_1;
 mod resources;
 mod rollouts;
 mod secrets;
