@@ -97,6 +97,29 @@ async fn a_halted_process_takes_only_the_partitions_that_it_can_write() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_process_that_gives_up_a_topic_waits_for_an_unreadable_secret() {
+    let mut pipeline = TestPipeline::new("rollout_secret", 1).await;
+    pipeline.produce(1).await;
+    let launch = pipeline.command(&["run"]).env("ONCESINK_KAFKA__CLIENT__ID", "${file:secret}");
+    let old = launch.file("secret", "ledger").start();
+    pipeline.wait_for_all_rows().await;
+
+    let secret = old.folder().join("secret");
+    std::fs::remove_file(&secret).unwrap();
+    pipeline.schema.execute(&format!("CREATE TABLE orders_v2 (LIKE \"{}\")", pipeline.topic)).await;
+    pipeline.sink_lines = "table.table = 'orders_v2'".to_owned();
+    pipeline.cli("reset @ --to stored --reason renamed").await.assert_success();
+    let is_retry = |text: &str| text.contains("client.id") && text.contains("trying again");
+    old.wait_for_line(move |line| is_retry(&line.text), TIMEOUT).await;
+
+    std::fs::write(&secret, "ledger").unwrap();
+    pipeline.sink_lines.clear();
+    pipeline.cli("reset @ --to stored --reason undone").await.assert_success();
+    pipeline.produce(1).await;
+    pipeline.wait_for_all_rows().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_halted_process_reports_the_partitions_that_nobody_reads_as_refused() {
     let mut pipeline = TestPipeline::new("rollout_alone", 2).await;
     pipeline.produce(1).await;

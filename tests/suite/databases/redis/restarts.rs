@@ -25,6 +25,25 @@ async fn a_running_sink_rebuilds_an_emptied_server() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_sink_that_starts_over_waits_for_an_unreadable_secret() {
+    let pipeline = RedisPipeline::new("redis_secret", "").await;
+    pipeline.produce("home", 0..10).await;
+    let launch = pipeline.command("run").env("ONCESINK_KAFKA__CLIENT__ID", "${file:secret}");
+    let process = launch.file("secret", "views").start();
+    pipeline.wait_for_views("home", 10).await;
+
+    let secret = process.folder().join("secret");
+    std::fs::remove_file(&secret).unwrap();
+    pipeline.redis.execute(&["FLUSHDB"]);
+    let is_retry = |text: &str| text.contains("client.id") && text.contains("trying again");
+    process.wait_for_line(move |line| is_retry(&line.text), TIMEOUT).await;
+
+    std::fs::write(&secret, "views").unwrap();
+    pipeline.wait_for_views("home", 10).await;
+    pipeline.wait_until_ready(&process).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_sink_does_not_start_over_on_its_remaining_data() {
     let pipeline = RedisPipeline::new("redis_no_offsets", "into_rows = 'accept'").await;
     pipeline.produce("home", 0..10).await;

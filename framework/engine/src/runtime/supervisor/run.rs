@@ -109,6 +109,7 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
         };
     live.set_started();
 
+    let mut has_had_client = false;
     let mut lost_clients = 0;
     loop {
         let began = Instant::now();
@@ -118,12 +119,13 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
             Ok(session) => session.run(shutdown.clone()).await,
             // These settings have created a client before, so the failure is temporary, such as a secret
             // that cannot be read right now.
-            Err(failure) if lost_clients > 0 => {
+            Err(failure) if has_had_client => {
                 report_client_failure(&live, &failure);
                 SessionEnd::ClientLost
             }
             Err(failure) => return SinkOutcome::Fatal(failure),
         };
+        has_had_client = true;
 
         match session_end {
             // A run with `until_end` is over, whether it has reached all end offsets or fallen short of some.
