@@ -53,20 +53,22 @@ async fn more_memory_does_not_starve_a_sink_that_shares_a_quota() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn status_and_the_log_name_a_quota_that_starves_a_sink() {
+async fn a_quota_that_starves_a_sink_is_reported_and_replaces_no_client() {
     let mut pipeline = backlog("quota_named", 1, 20).await;
-    pipeline.kafka_lines = format!("client.id = \"{}\"\nsocket.timeout.ms = 15000\n", pipeline.topic);
+    // With this timeout, a partition is overdue after eight seconds. `status` names the quota after ten.
+    pipeline.kafka_lines = format!("client.id = \"{}\"\nsocket.timeout.ms = 4000\n", pipeline.topic);
     // A single record exceeds what this quota allows within its window.
     pipeline.kafka.set_consumer_quota(&pipeline.topic, Some(500));
 
     let process = pipeline.run();
     let status = || async { pipeline.cli("status").await.out };
     eventually_within(2 * TIMEOUT, status, |status| status.contains(THROTTLED)).await;
-    wait_for_log(&process, &["creating a new client", THROTTLED]).await;
+    wait_for_log(&process, &[THROTTLED]).await;
 
     pipeline.kafka.set_consumer_quota(&pipeline.topic, None);
     pipeline.wait_for_all_rows().await;
     eventually_within(TIMEOUT, status, |status| !status.contains(THROTTLED)).await;
+    assert!(!process.text().contains("creating a new client"), "{}", process.text());
     shut_down(process).await;
 }
 

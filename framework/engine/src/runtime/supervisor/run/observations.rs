@@ -141,9 +141,7 @@ impl<S: Store> Supervisor<S> {
         let Some(overdue) = check(&mut self.client.progress, &self.live) else { return };
 
         if let Activity::Fetch(place) = &overdue.activity {
-            let is_throttled = self.threads.consumer().is_throttled();
-            let cause = if is_throttled { format!(". {}", stalled_client::THROTTLED) } else { String::new() };
-            log_partition!(error, place, "{}: {overdue}{cause}", self.settings.name);
+            log_partition!(error, place, "{}: {overdue}", self.settings.name);
             self.replace_client("starved");
         } else {
             tracing::error!("{}: {overdue}", self.settings.name);

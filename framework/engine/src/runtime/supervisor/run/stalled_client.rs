@@ -2,6 +2,7 @@
 //!
 //! Invariant: every check follows a response to the monitor, so an outage of Kafka replaces no client. A
 //! partition counts only while its writer has room for records, so a slow database replaces none either.
+//! Nor does a quota, which would apply to the new client too.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -28,8 +29,8 @@ const RESPONSE_GAP_MAX: Duration = Duration::from_secs(10);
 const THROTTLED_WAIT_MAX: Duration = Duration::from_secs(10);
 const QUOTA_WARNING_EVERY: Duration = Duration::from_secs(300);
 
-pub(super) const THROTTLED: &str = "Kafka throttles the sink, because a quota for its user or its client.id is \
-                                    used up. Raise that quota, or reduce the load of the clients that share it";
+const THROTTLED: &str = "Kafka throttles the sink, because a quota for its user or its client.id is used up. \
+                         Raise that quota, or reduce the load of the clients that share it";
 
 /// The watchdog of one consumer, with its time limits.
 pub(super) struct ConsumerProgress {
@@ -37,6 +38,7 @@ pub(super) struct ConsumerProgress {
     fetch_limit: Duration,
     join_limit: Duration,
     last_response: Instant,
+    last_throttled: Option<Instant>,
     last_quota_warning: Option<Instant>,
     /// librdkafka joins the group only if one of the topics exists.
     has_topic: bool,
@@ -55,6 +57,7 @@ impl ConsumerProgress {
                 .max(3 * settings.statistics_interval()),
             join_limit: settings.poll_interval() + RETRY_MAX,
             last_response: Instant::now(),
+            last_throttled: None,
             last_quota_warning: None,
             has_topic: false,
             recreated: HashSet::new(),
@@ -73,6 +76,8 @@ impl ConsumerProgress {
         live: &LiveSink,
     ) {
         let now = Instant::now();
+        self.last_throttled = Some(now);
+
         if self.last_quota_warning.is_none_or(|last| now >= last + QUOTA_WARNING_EVERY) {
             self.last_quota_warning = Some(now);
             tracing::warn!("{sink_name}: {THROTTLED}");
@@ -98,9 +103,13 @@ impl ConsumerProgress {
         self.watchdog
             .excuse(|activity| matches!(activity, Activity::Fetch(place) if !starved.contains(place)));
 
+        // A broker may not answer a throttled client until its request times out, so the client gets its full
+        // time after the throttling. The timers keep running, because `report_throttling` reads them.
+        let was_throttled = self.last_throttled.is_some_and(|last| last.elapsed() < self.fetch_limit);
+        let usual_limit = if was_throttled { Duration::MAX } else { self.fetch_limit };
+
         starved.iter().find_map(|&place| {
-            let limit =
-                if self.recreated.contains(&place.topic) { FETCH_LIMIT_MIN } else { self.fetch_limit };
+            let limit = if self.recreated.contains(&place.topic) { FETCH_LIMIT_MIN } else { usual_limit };
             self.observe(Activity::Fetch(place.clone()), true, limit)
         })
     }
