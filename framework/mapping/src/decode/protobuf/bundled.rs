@@ -15,6 +15,8 @@ pub(super) fn text(name: &str) -> Option<String> {
         }
         ("confluent/type", "decimal") => message("Decimal", "bytes value; uint32 precision; int32 scale"),
         ("confluent/type", "variant") => message("Variant", "bytes metadata; bytes value"),
+        // Some clients and registries have the same types under this path. A schema may import both paths.
+        ("confluent/types", "decimal" | "variant") => format!("import public 'confluent/type/{file}.proto';"),
         ("google/type", file) => of_google(file)?,
         _ => return None,
     };

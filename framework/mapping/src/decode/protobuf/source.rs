@@ -3,6 +3,7 @@
 //! This module never opens a file. An import is either a reference of the schema, or one of the files that
 //! every registry provides.
 
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -16,6 +17,7 @@ use prost_reflect::prost_types::FileDescriptorProto;
 use prost_reflect::{FileDescriptor, MessageDescriptor};
 use protox::file::{File, FileResolver, GoogleFileResolver};
 use protox::{Compiler, Error};
+use regex::{Captures, Regex};
 
 use super::bundled;
 use super::options::SchemaNotes;
@@ -107,7 +109,7 @@ impl FileResolver for ImportResolver {
         let text = self.texts.get(name).cloned().or_else(|| bundled::text(name));
         let (mut file, is_text) = match (text.as_deref().and_then(serialized), text) {
             (Some(file), _) => (file, false),
-            (_, Some(text)) => (File::from_source(name, text.trim_start_matches('\u{feff}'))?.into(), true),
+            (_, Some(text)) => (parse(name, &text)?.into(), true),
             (_, None) => match GoogleFileResolver::new().open_file(name) {
                 Err(error) if error.is_file_not_found() => {
                     self.missing.borrow_mut().push(name.to_owned());
@@ -127,6 +129,30 @@ impl FileResolver for ImportResolver {
         self.notes.borrow_mut().take_from(&mut file, is_text);
         Ok(file.into())
     }
+}
+
+/// Parses the text of a file. Karapace lists numbers and names in one statement, as in `reserved 2, "old";`.
+/// That is invalid, but does not affect the wire format.
+fn parse(name: &str, text: &str) -> Result<File, Error> {
+    let text = text.trim_start_matches('\u{feff}');
+    File::from_source(name, text).or_else(|_| File::from_source(name, &without_reserved(text)))
+}
+
+/// Replaces each `reserved` statement with spaces, so that an error still has its line and column.
+fn without_reserved(text: &str) -> Cow<'_, str> {
+    const COMMENT: &str = r"//.*\n|/\*(?:[^*]|\*+[^*/])*\*+/";
+    const STRING: &str = r#""(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'"#;
+
+    let gap = format!(r"(?:\s|{COMMENT})*");
+    let value = format!(r"(?:{STRING}|-?[0-9][0-9A-Fa-fXx]*)");
+    let statement = format!(r"\breserved{gap}{value}(?:{gap}(?:{value}|,|to|max))*{gap};");
+
+    // Comments and strings are matched too, so that no statement is found inside them.
+    let Ok(pattern) = Regex::new(&format!("{COMMENT}|{STRING}|({statement})")) else { return text.into() };
+    pattern.replace_all(text, |found: &Captures<'_>| match found.get(1) {
+        Some(statement) => statement.as_str().replace(|character| character != '\n', " "),
+        None => found[0].to_owned(),
+    })
 }
 
 /// Decodes a descriptor in base64. Python and .NET clients register that form, and a registry may return it

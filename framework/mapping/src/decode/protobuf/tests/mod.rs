@@ -211,6 +211,60 @@ fn imports_are_references_or_bundled() {
 }
 
 #[test]
+fn confluent_types_can_be_imported_by_either_path() {
+    for folders in [&["types"][..], &["type", "types"]] {
+        let import = |folder| {
+            format!("import 'confluent/{folder}/decimal.proto'; import 'confluent/{folder}/variant.proto';")
+        };
+        let imports = String::from_iter(folders.iter().map(import));
+        let schema = compiled(&format!(
+            "{imports} message M {{ confluent.type.Decimal d = 1; confluent.type.Variant v = 2; }}"
+        ));
+
+        assert_eq!(read(&*schema, "0a06 0a02ff01 1802"), r#"{"d":-2.55,"v":null}"#, "{folders:?}");
+    }
+}
+
+#[test]
+fn a_reserved_statement_may_list_both_numbers_and_names() {
+    for statement in [
+        r#"reserved 2, "old";"#,
+        r#"reserved "old", 2;"#,
+        r#"reserved 2, 4 to 6, 0x1F, 100 to max, "old", 'older'; reserved 7;"#,
+        "reserved /* 1; **/ 2, // it's gone;\n 'old' ;",
+    ] {
+        let text = format!(
+            "message M {{ {statement} E e = 1; N n = 3; message N {{ bool b = 1; {statement} }} }}
+             enum E {{ A = 0; {statement} B = 1; reserved -3 to -1, 'C'; }}"
+        );
+        let importing = registered("import public 'm.proto';", &[("m.proto", &text)]);
+
+        for schema in [compiled(&text), compile(&importing).unwrap()] {
+            assert_eq!(read(&*schema, "0801 1a020801"), r#"{"e":"B","n":{"b":true}}"#, "{statement}");
+        }
+    }
+}
+
+#[test]
+fn only_reserved_statements_are_ignored() {
+    let schema = compiled(
+        r#"package p.reserved ; message M {
+          // It was reserved 2,
+          int32 reserved = 1 [(note) = "reserved 3, ", (other) = ";"];
+          /* reserved 2, " */ reserved 9, "old"; int32 unreserved = 2; /* "; */
+          int32 max = 3 [(note) = "http://host"]; reserved 8, "older"; // reserved 4,
+        }"#,
+    );
+    assert_eq!(read(&*schema, "0801 1002 1803"), r#"{"reserved":1,"unreserved":2,"max":3}"#);
+
+    for mistake in ["reserved 3, 'x' int32 a = 1;", "int32 = 1;"] {
+        let text = format!("message M {{ reserved 2,\n'old';\n{mistake} }}");
+        let message = compile(&registered(&text, &[])).err().unwrap();
+        assert!(message.starts_with("has a syntax error: (schema):3:"), "{message}");
+    }
+}
+
+#[test]
 fn a_schema_may_be_a_descriptor_in_base64() {
     let file =
         protox::file::File::from_source("m", "syntax = 'proto3'; message M { map<int32, bool> m = 1; }")
