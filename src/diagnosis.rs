@@ -10,6 +10,7 @@ pub(crate) mod pauses;
 use std::fmt;
 use std::time::Duration;
 
+use oncesink::internal::command_hints::RECOVERING_OFFSETS;
 use oncesink::internal::custom_sink::stray_commit;
 use oncesink::internal::kafka::{GroupMembers, PartitionBounds, TopicState};
 use oncesink::internal::store::halts::{HaltKind, IF_RENAMED, NeededReset};
@@ -43,6 +44,8 @@ pub(crate) struct PartitionFacts<'f> {
     pub(crate) row: Option<&'f StatusRow>,
     /// Where a partition without a stored offset is going to start.
     pub(crate) start: Option<i64>,
+    /// Whether `start = "none"` keeps it from starting.
+    pub(crate) needs_position: bool,
     /// Whether the partition once had the row that it lacks now.
     pub(crate) is_row_deleted: bool,
     /// Whether no partition of the topic has a row, as after a move to a copy with another name.
@@ -76,6 +79,7 @@ impl<'f> PartitionFacts<'f> {
             place,
             row: None,
             start: None,
+            needs_position: false,
             is_row_deleted: false,
             is_topic_without_rows: false,
             is_other_cluster: false,
@@ -301,6 +305,12 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
         }
     } else if facts.row.is_none() && pause.is_some() {
         diagnosis.set(PartitionState::Paused, pause, Some(facts.end_pause(pause)));
+    } else if facts.needs_position {
+        let reason = format!(
+            "it has no stored offset, and start is \"none\". If the offsets were lost, see {RECOVERING_OFFSETS}"
+        );
+        let advice = facts.reset_topic("To fill an empty target by writing every record", "earliest");
+        diagnosis.set(PartitionState::Stopped, Some(&reason), Some(advice));
     } else if !facts.row.is_some_and(|row| needs_operator(facts, row, ends, &mut diagnosis)) {
         diagnose_process(facts, &mut diagnosis);
     }

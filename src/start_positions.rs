@@ -29,6 +29,7 @@ impl PredictedStart {
 
 /// Resolves the option `start` as the first claim would. It applies to a topic at its first claim. Every
 /// other partition starts at its beginning. `recorded` has the topics and patterns that were claimed before.
+/// The result lacks the partitions that wait for a position because of `start = "none"`.
 pub(crate) async fn predict(
     monitor: &Monitor,
     sink: &SinkSection,
@@ -44,7 +45,7 @@ pub(crate) async fn predict(
     });
 
     let starts = match (&sink.start_group, sink.start) {
-        _ if first.is_empty() => Vec::new(),
+        _ if first.is_empty() || sink.requires_offsets() => Vec::new(),
         (Some(group), _) => {
             let committed = monitor.group_offsets(group, &first).await?;
             let start = |place| {

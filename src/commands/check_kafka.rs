@@ -119,7 +119,7 @@ async fn describe_topic(
             Ok(format!("topic {name}: {}, up to {records}", counted(partitions, "partition")))
         }
         TopicState::Unknown if status == StoredTopicStatus::Absent => Ok(status.advice(&sink.name, name)),
-        TopicState::Unknown => Err(obstacles::absent(monitor, name).await),
+        TopicState::Unknown => Err(obstacles::absent(monitor, sink, name).await),
         TopicState::Error(reason) => Err(format!("topic {name}: {reason}")),
     }
 }

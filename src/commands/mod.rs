@@ -46,8 +46,8 @@ pub(crate) mod transactions;
 pub(crate) mod verify;
 
 use oncesink::TopicPartition;
-use oncesink::command_hints;
 use oncesink::config::{Config, SinkSection};
+use oncesink::internal::command_hints::migrate_advice;
 use oncesink::store::operator_rules::{CommandError, OffsetMove};
 use serde::Serialize;
 
@@ -92,10 +92,7 @@ fn label(sink: &SinkSection) -> String {
 /// Converts a database failure into a command error that begins with the sink and its target.
 pub(crate) fn sink_error(sink: &SinkSection, failure: oncesink::Failure) -> CliError {
     // Commands query only oncesink's internal tables, so `migrate` is the fix for a missing table.
-    let no_table = failure.sql_state.as_deref() == Some("42P01")
-        || failure.has_cause(oncesink::internal::FailureCause::MissingTable);
-    let remedy =
-        if no_table { format!(". Run: {}", command_hints::command("migrate")) } else { String::new() };
+    let remedy = if failure.is_missing_table() { format!(". {}", migrate_advice()) } else { String::new() };
     CliError::preflight(format!("{}: {}: {failure}{remedy}", sink.name, sink.target.shown()))
 }
 

@@ -45,7 +45,7 @@ async fn in_kafka(
     for facts in monitor.topics(names).await.map_err(|error| cluster::kafka_error(kafka, &error))? {
         match facts.state {
             TopicState::Exists { .. } => {}
-            TopicState::Unknown => found.push(absent(&monitor, &facts.name).await),
+            TopicState::Unknown => found.push(absent(&monitor, sink, &facts.name).await),
             TopicState::Error(reason) => found.push(format!("topic {}: {reason}", facts.name)),
         }
     }
@@ -57,12 +57,14 @@ async fn in_kafka(
 }
 
 /// Returns the message for a configured topic that does not exist, and suggests a similar name.
-pub(crate) async fn absent(monitor: &Monitor, topic: &str) -> String {
+pub(crate) async fn absent(monitor: &Monitor, sink: &SinkSection, topic: &str) -> String {
     let meant = match monitor.meant(topic).await {
         Ok(Some(near)) => format!(". Did you mean {near}?"),
         _ => String::new(),
     };
-    format!("topic {topic} does not exist; run waits for it and then reads it from the beginning{meant}")
+    let outlook =
+        if sink.requires_offsets() { "and for its reset" } else { "and then reads it from the beginning" };
+    format!("topic {topic} does not exist; run waits for it {outlook}{meant}")
 }
 
 /// Returns why the group would refuse the sink, or why that could not be checked.

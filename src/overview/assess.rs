@@ -339,7 +339,9 @@ fn partition_status(
 
     let is_row_deleted = row.is_none()
         && stored.recorded.get(&*partition.topic).is_some_and(|count| partition.partition < *count);
+    let starts = cluster.starts.get(&stored.group).and_then(|starts| starts.as_ref().ok());
     let mut found = diagnose(&PartitionFacts {
+        needs_position: row.is_none() && starts.is_some_and(|starts| !starts.contains_key(partition)),
         waits_for_transaction,
         sink: stored.name.as_deref(),
         is_row_deleted,

@@ -107,6 +107,9 @@ fn property(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, key: &str
             Some(class) => settings.refuse(key, format!("{class} may change the records")),
             None => settings.replace(key, "oncesink has its own metrics"),
         },
+        "auto.offset.reset" if value == "none" => {
+            settings.replace(key, "the first start needs the connector's offsets; then set start = \"none\"");
+        }
         "isolation.level" => settings.replace(key, "always read_committed"),
         "ssl.endpoint.identification.algorithm" if value.is_empty() => {
             settings.take(key, draft.kafka.set(name, "none"))

@@ -130,6 +130,12 @@ fn settings_without_an_equivalent_are_rejected_by_name() {
 }
 
 #[test]
+fn auto_offset_reset_none_keeps_the_takeover_and_points_to_start_none() {
+    let (text, outcomes) = imported("consumer.override.auto.offset.reset=none").unwrap();
+    assert!(text.contains("start = \"group:") && outcomes.contains("then set start"), "{text}{outcomes}");
+}
+
+#[test]
 fn settings_are_translated_and_secrets_are_not_printed() {
     let jaas = "consumer.override.sasl.jaas.config=a.ScramLoginModule required \\\r\n  username='app' password=\"hunter2\";";
     for (more, line) in [

@@ -63,6 +63,13 @@ pub(crate) fn before_trigger<P: TestDatabase>(
     )
 }
 
+/// Drops all internal tables, as a schema tool does that takes them for leftovers.
+pub(crate) async fn drop_internal_tables(database: &impl TestDatabase) {
+    let tables = ["topics", "events", "dead_letters", "completeness", "migrations"];
+    let tables = String::from_iter(tables.map(|table| format!("; DROP TABLE oncesink_{table}")));
+    database.execute(&format!("DROP VIEW oncesink_complete_until; DROP TABLE kafka_offsets{tables}")).await;
+}
+
 /// A test database on a server, which has sessions and accounts.
 pub(crate) trait TestDatabaseServer: TestDatabase {
     /// The name of the database product in messages.

@@ -17,7 +17,9 @@ pub(crate) mod writer;
 
 pub(crate) use account::{Account, schema_in_new_database};
 pub(crate) use broker_restart::restart_during_transactions;
-pub(crate) use database::{OpenTransaction, TestDatabase, TestDatabaseServer, before_trigger};
+pub(crate) use database::{
+    OpenTransaction, TestDatabase, TestDatabaseServer, before_trigger, drop_internal_tables,
+};
 pub(crate) use directions::AllClientsPipeline;
 pub(crate) use folder::Folder;
 pub(crate) use macros::{on_all, on_both, on_database, on_pooler, test_on};

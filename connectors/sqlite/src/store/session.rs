@@ -180,11 +180,8 @@ pub(super) async fn open(opening: &SessionOptions<'_>) -> Result<Session, Failur
     static NUMBER: AtomicU64 = AtomicU64::new(1);
     let path = opening.path;
     if !opening.create && !path.exists() {
-        return Err(Failure::fatal(format!(
-            "{}: there is no such file. Run: {}, which creates it",
-            path.display(),
-            oncesink_engine::command_hints::command("migrate")
-        )));
+        let advice = oncesink_engine::internal::command_hints::migrate_advice();
+        return Err(Failure::fatal(format!("{}: there is no such file. {advice}", path.display())));
     }
 
     let options = connect_options(opening);

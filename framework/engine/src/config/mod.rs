@@ -54,6 +54,7 @@ pub use librdkafka::LibrdkafkaValidator;
 pub use located::Located;
 pub use relay::RelaySection;
 pub(crate) use settings::SinkConfig;
+pub(crate) use sink::NONE_NEEDS_NAMES;
 pub use sink::{BatchSection, SinkSection};
 pub use target::{Durability, SinkKind, TargetSection};
 

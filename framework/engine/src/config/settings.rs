@@ -22,6 +22,9 @@ const MATCHES_EXPECTED: usize = 16;
 pub(crate) struct SinkOptions {
     pub(crate) batch_interval: Duration,
     pub(crate) connections: Option<usize>,
+    /// Whether the sink has `start = "none"`. Its start policy is then `Earliest`, which applies to added
+    /// partitions and to the later matches of a pattern.
+    pub(crate) requires_offsets: bool,
 }
 
 impl SinkOptions {
@@ -31,6 +34,7 @@ impl SinkOptions {
         Self {
             batch_interval: if has_own_timing { Duration::ZERO } else { defaults::BATCH_INTERVAL },
             connections: None,
+            requires_offsets: false,
         }
     }
 }
@@ -78,7 +82,7 @@ impl SinkConfig {
                 self.options.batch_interval != SinkOptions::defaults(&self.base).batch_interval,
             ),
             ("dedupe", self.dedupe.is_some()),
-            ("start", self.start_group.is_some()),
+            ("start", self.start_group.is_some() || self.options.requires_offsets),
             ("mirror_offsets", self.mirror_offsets),
             ("[schema_registry]", self.schemas.has_registry()),
             ("key_schema and value_schema", self.schemas.files().next().is_some()),
@@ -142,9 +146,9 @@ impl Deref for SinkConfig {
 }
 
 impl SinkSettings {
-    /// Takes only part of a sink's section: `dedupe`, `start = "group:NAME"`, `mirror_offsets`,
-    /// `bad_records_max` and the schema registry have no field here. Logs a warning if the section sets one
-    /// of them.
+    /// Takes only part of a sink's section: `dedupe`, `start = "group:NAME"`, `start = "none"`,
+    /// `mirror_offsets`, `bad_records_max` and the schema registry have no field here. Logs a warning if the
+    /// section sets one of them.
     #[deprecated(
         note = "drops dedupe, start = \"group:NAME\", mirror_offsets, bad_records_max and the schema registry; \
                 use SinkTask::from_section to run a sink, or SinkSettings::for_store to create a store"

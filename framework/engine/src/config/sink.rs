@@ -35,6 +35,10 @@ use crate::model::topics::Topics;
 /// has.
 const KAFKA_LINGER: Duration = Duration::from_millis(100);
 
+/// Why a Kafka target cannot have both `start = "none"` and a pattern.
+pub(crate) const NONE_NEEDS_NAMES: &str = "a sink that writes to Kafka cannot tell a new match of a pattern from \
+     a topic whose offsets have expired. To use \"none\", list the topics by name";
+
 const SECOND: Duration = Duration::from_secs(1);
 const HOUR: Duration = Duration::from_secs(3600);
 
@@ -49,7 +53,8 @@ pub struct SinkSection {
     /// The Kafka consumer group, which is also the `consumer_group` of the stored offsets. It has at most 255
     /// characters.
     pub group: String,
-    /// Where to start reading a topic that has no stored offsets.
+    /// Where to start reading a topic that has no stored offsets, unless the sink [requires
+    /// them](Self::requires_offsets).
     pub start: StartPolicy,
     /// The group in `start = "group:NAME"`, which replaces the start policy. See
     /// [`SinkTask::start_group`](crate::SinkTask::start_group).
@@ -135,6 +140,12 @@ impl SinkSection {
         self.options.connections
     }
 
+    /// Returns whether the sink has `start = "none"`. See
+    /// [`SinkTask::require_offsets`](crate::SinkTask::require_offsets).
+    pub fn requires_offsets(&self) -> bool {
+        self.options.requires_offsets
+    }
+
     /// Returns the name of the top-level table that contains this section, and the name of its database
     /// option.
     pub fn keys_in_file(&self) -> [&'static str; 2] {
@@ -184,7 +195,8 @@ pub(crate) fn read(
     let topics = section.required("topics", "[\"orders\"]", |node| Ok(node.clone()));
     let group = section.optional("group", |node| group(section::non_empty(node)?));
     let start_at = section.location_of("start");
-    let (start, start_group) = section.optional("start", start).unwrap_or_default();
+    let StartOption { policy: start, group: start_group, requires_offsets } =
+        section.optional("start", start).unwrap_or_default();
     let mirror_at = section.location_of("mirror_offsets");
     let mirror_offsets = section.optional("mirror_offsets", section::boolean).unwrap_or_default();
     let writers_at = section.location_of("writers");
@@ -245,6 +257,9 @@ pub(crate) fn read(
     if to_kafka && start != StartPolicy::Earliest {
         problems.add(&start_at, format!("{path}.start: {}", crate::clients::kafka::ONLY_EARLIEST));
     }
+    if to_kafka && requires_offsets && !read.patterns().is_empty() {
+        problems.add(&start_at, format!("{path}.start: {NONE_NEEDS_NAMES}"));
+    }
     let group = group.unwrap_or_else(|| format!("oncesink-{name}"));
     if let Some((key, why)) = handover_conflict(start_group.as_deref(), mirror_offsets, &group, to_kafka) {
         problems.add(if key == "start" { &start_at } else { &mirror_at }, format!("{path}.{key}: {why}"));
@@ -274,7 +289,7 @@ pub(crate) fn read(
         target,
         tables,
         places: OptionLocations { group: group_at, memory: memory_at, has_memory, batch_bytes: bytes_at },
-        options: SinkOptions { batch_interval, connections },
+        options: SinkOptions { batch_interval, connections, requires_offsets },
         relay: None,
         schemas,
     })
@@ -394,16 +409,29 @@ pub(super) fn group(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
-/// Reads the option `start`, which is a start policy or `group:NAME`.
-fn start(node: &ConfigNode) -> Result<(StartPolicy, Option<String>), String> {
+/// The value of the option `start`.
+#[derive(Default)]
+struct StartOption {
+    policy: StartPolicy,
+    group: Option<String>,
+    requires_offsets: bool,
+}
+
+/// Reads the option `start`, which is a start policy, `none` or `group:NAME`.
+fn start(node: &ConfigNode) -> Result<StartOption, String> {
     const EXAMPLE: &str = "\"group:connect-orders\"";
+    if section::text(node) == Ok("none") {
+        return Ok(StartOption { requires_offsets: true, ..StartOption::default() });
+    }
+
     match section::text(node).ok().and_then(|text| text.strip_prefix("group:")) {
         Some(name) if name.is_empty() || name != name.trim() || name.contains('\0') => {
             Err(format!("write the group name after the colon, without surrounding spaces, as in {EXAMPLE}"))
         }
-        Some(name) => Ok((StartPolicy::Earliest, Some(name.to_owned()))),
+        Some(name) => Ok(StartOption { group: Some(name.to_owned()), ..StartOption::default() }),
         None => {
-            Ok((policy(node, "").map_err(|message| format!("{message}, or a group like {EXAMPLE}"))?, None))
+            let policy = policy(node, "none, ").map_err(|why| format!("{why}, or a group like {EXAMPLE}"))?;
+            Ok(StartOption { policy, ..StartOption::default() })
         }
     }
 }

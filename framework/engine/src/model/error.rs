@@ -146,6 +146,13 @@ impl Failure {
         self.source.as_ref().and_then(|source| source.downcast_ref::<FailureCause>()) == Some(&cause)
     }
 
+    /// Returns whether a statement named a table that does not exist.
+    #[doc(hidden)]
+    pub fn is_missing_table(&self) -> bool {
+        matches!(self.sql_state.as_deref(), Some("42P01" | "42S02"))
+            || self.has_cause(FailureCause::MissingTable)
+    }
+
     /// Returns whether only a change of the configuration file can fix the failure.
     pub(crate) fn is_configuration_error(&self) -> bool {
         // Connectors for earlier releases say so by starting a fatal message with the section, and must keep

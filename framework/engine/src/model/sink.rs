@@ -7,7 +7,7 @@
 //! |---|---|
 //! | Prepare a write | `open_more`, `encode` |
 //! | Choose the kind of transaction | `statements`, `may_commit`, `isolation` |
-//! | Avoid duplicates at a first start | `holds_rows` |
+//! | Avoid duplicates at a first start | `holds_rows`, `can_start_over` |
 //! | Describe the target to operators | `target_tables`, `origin`, `table_warnings` |
 //! | Show the rows that a record would become | `preview`, `previews`, `sums` |
 //! | Compare the fields of records with the configuration | `outlook`, `account` |
@@ -194,6 +194,18 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     fn can_duplicate(&self, topic: &str) -> bool {
         let _ = topic;
         false
+    }
+
+    /// Returns whether it is certain that no record takes effect twice if a topic is written again from its
+    /// beginning.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`holds_rows`](Sink::holds_rows).
+    #[doc(hidden)]
+    async fn can_start_over(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
+        let _ = (tx, topic);
+        Ok(false)
     }
 
     /// Returns the SQL tables that a topic is written to, if `verify` can compare them.

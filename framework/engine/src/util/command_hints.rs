@@ -16,6 +16,10 @@ static IMPLIED_SINKS: OnceLock<(Vec<String>, bool)> = OnceLock::new();
 #[doc(hidden)]
 pub const DEFAULT_CONFIG: &str = "oncesink.toml";
 
+/// The section of the manual that messages about lost offsets refer to.
+#[doc(hidden)]
+pub const RECOVERING_OFFSETS: &str = "docs/operations/backups.md#recovering-lost-offsets";
+
 /// Sets the configuration file for suggested commands. Only the first call has an effect.
 #[doc(hidden)]
 pub fn name_config(path: &Path) {
@@ -56,6 +60,16 @@ pub fn command(words: impl Display) -> String {
         words = without_implied_sink(&words, implied, *has_one_sink);
     }
     format!("{} {words}{}", program(), CONFIG.get().map_or("", String::as_str))
+}
+
+/// Returns the advice for a missing internal table. New tables would make lost offsets look like a first start.
+#[doc(hidden)]
+pub fn migrate_advice() -> String {
+    let [ours, dba] = ["migrate", "migrate --print"].map(command);
+    format!(
+        "Run: {ours} (for your DBA: {dba}). If the sink has run before, its offsets may be lost, so first see \
+         {RECOVERING_OFFSETS}"
+    )
 }
 
 /// Shortens `resume orders orders/1` to `resume orders/1` if both mean the same. Among several sinks,

@@ -47,6 +47,29 @@ impl<D: Database, C> TableSink<D, C> {
         Ok(false)
     }
 
+    /// Returns whether each table of a topic is provably empty, or is not changed by a repeated record. Unlike
+    /// [`Self::holds_rows`], this does not rely on the stored offsets, which may have been lost.
+    pub(super) async fn can_start_over(&self, tx: &mut D::Tx, topic: &str) -> Result<bool, SinkError> {
+        for mapping in self.mappings.all_of(topic).unwrap_or_default() {
+            // The tables of a custom statement are not known.
+            if mapping.is_statement() {
+                return Ok(false);
+            }
+
+            let behaviour = mapping.table.behaviour();
+            let may_fire_triggers = mapping.repeated_triggers().next().is_some()
+                || (behaviour.has_hidden_triggers && !mapping.section.has_harmless_triggers());
+            let must_be_empty = mapping.doubles() || mapping.may_double() || may_fire_triggers;
+            if must_be_empty
+                && mapping.absent.is_none()
+                && (behaviour.has_hidden_rows || D::holds_rows(tx, &mapping.table).await?)
+            {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     /// Returns whether any consumer group has written this topic into this table.
     async fn was_written_from(tx: &mut D::Tx, topic: &str, table: &D::Table) -> Result<bool, SinkError> {
         let offset_rows = D::feeds(tx).await?;

@@ -227,6 +227,10 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
         self.holds_rows(tx, topic).await
     }
 
+    async fn can_start_over(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
+        self.can_start_over(tx, topic).await
+    }
+
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
         self.mappings.target_tables(topic)
     }

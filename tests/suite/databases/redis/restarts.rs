@@ -9,7 +9,8 @@ const NO_PERSISTENCE: &[(&str, &str)] = &[("appendonly", "no")];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_running_sink_rebuilds_an_emptied_server() {
-    let pipeline = RedisPipeline::with_settings("redis_emptied", "dedupe = 'value.id'", NO_PERSISTENCE).await;
+    let lines = "dedupe = 'value.id'\nmirror_offsets = true";
+    let pipeline = RedisPipeline::with_settings("redis_emptied", lines, NO_PERSISTENCE).await;
     pipeline.produce("home", 0..100).await;
     let process = pipeline.command("run").start();
     pipeline.wait_for_views("home", 100).await;
@@ -63,10 +64,29 @@ async fn a_sink_that_starts_at_the_end_stops_with_a_command_that_works() {
     pipeline.produce("home", 0..4).await;
     pipeline.wait_for_views("home", 4).await;
     pipeline.redis.restart();
-    let line = wait_for_log(&process, "To rebuild an empty target").await;
+    let line = wait_for_log(&process, "To fill an empty target").await;
     let reset = line.split("run: oncesink ").nth(1).unwrap().split(" --reason").next().unwrap();
     pipeline.expect(&format!("{reset} --reason emptied"), true, &[]).await;
     pipeline.wait_for_views("home", 14).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_with_start_none_fills_an_emptied_server_only_after_a_reset() {
+    let pipeline = RedisPipeline::with_settings("redis_none", "start = 'none'", NO_PERSISTENCE).await;
+    let reset = format!("reset views {} --to earliest --reason empty", pipeline.topic);
+    pipeline.produce("home", 0..10).await;
+    let process = pipeline.command("run").start();
+    wait_for_log(&process, "and start is").await;
+    pipeline.expect(&reset, true, &[]).await;
+    pipeline.wait_for_views("home", 10).await;
+
+    pipeline.redis.execute(&["FLUSHDB"]);
+    wait_for_log(&process, "stopped: its offset row is missing").await;
+    pipeline.expect("check", false, &["and start is"]).await;
+    assert_eq!(pipeline.views("home"), 0);
+
+    pipeline.expect(&reset, true, &[]).await;
+    pipeline.wait_for_views("home", 10).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

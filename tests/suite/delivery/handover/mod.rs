@@ -3,6 +3,7 @@
 
 mod import;
 mod import_logins;
+mod lost_offsets;
 mod mirror;
 mod start;
 mod values;

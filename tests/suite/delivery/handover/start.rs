@@ -227,6 +227,7 @@ async fn invalid_handover_options_are_rejected_with_line_number() {
         ("sinks", "start = 'group:oncesink-s'", sqlite_sink, "own consumer group"),
         ("sinks", "on_expired = 'group:g'", sqlite_sink, "unknown value"),
         ("sinks", "start = 'group:g'", kafka_sink, "set group to that program's group"),
+        ("sinks", "start = 'none'", &kafka_sink.replace("'t'", "'^t'"), "list the topics by name"),
         ("sinks", "mirror_offsets = true", kafka_sink, "always commits its offsets"),
         ("relays", "start = 'group:g'", relay, "unknown option"),
         ("relays", "mirror_offsets = true", relay, "unknown option"),

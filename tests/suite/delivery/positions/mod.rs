@@ -17,6 +17,7 @@ mod recreated;
 mod rewound;
 mod stalled_fetches;
 mod start;
+mod start_none;
 mod unclean_election;
 mod until_end;
 mod unwritable_topics;

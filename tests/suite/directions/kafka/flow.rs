@@ -2,7 +2,7 @@
 
 use oncesink_test_support::kafka::{Read, Record};
 
-use super::{CONSUMER, KafkaPipeline, stop};
+use super::{CONSUMER, KafkaPipeline, stop, wait_for_log};
 
 const REFUSED: i32 = oncesink_cli::Exit::Refused as i32;
 
@@ -69,6 +69,19 @@ async fn new_partition_is_read_from_its_first_offset() {
         Vec::from_iter(pipeline.committed_records(&pipeline.output).await.iter().map(Read::value_text)),
         ["new"]
     );
+}
+
+/// A reset needs a group without members, so the waiting sink must not have joined it.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sink_with_start_none_waits_for_a_reset() {
+    let mut pipeline = KafkaPipeline { sink_lines: "start = 'none'", ..KafkaPipeline::new("k_none").await };
+    pipeline.produce(5).await;
+    let process = pipeline.run("oncesink");
+    wait_for_log(&process, "and start is").await;
+
+    pipeline.assert_command_output("reset IN IN --to earliest --reason first", 0, "").await;
+    pipeline.assert_copied_once().await;
+    stop(process).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

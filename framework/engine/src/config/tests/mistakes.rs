@@ -193,7 +193,7 @@ fn errors_name_the_location_the_option_and_the_fix() {
         (
             sink("start = \"earlyest\""),
             &[],
-            "oncesink.toml:6: sinks.o.start: unknown value \"earlyest\"; write earliest, latest or a time",
+            "oncesink.toml:6: sinks.o.start: unknown value \"earlyest\"; write none, earliest, latest or a time",
         ),
         (
             sink("on_expired = 5"),

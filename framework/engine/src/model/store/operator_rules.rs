@@ -10,7 +10,7 @@ use crate::model::error::Failure;
 use crate::model::position::{StartPolicy, after};
 use crate::model::record::TopicPartition;
 use crate::model::store::TopicIdentity;
-use crate::util::command_hints::command;
+use crate::util::command_hints::{RECOVERING_OFFSETS, command, migrate_advice};
 use crate::util::plural::counted;
 
 #[doc(hidden)]
@@ -131,14 +131,11 @@ impl OffsetsTableProblem {
 impl fmt::Display for OffsetsTableProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NotCreated => {
-                let [ours, dba] = ["migrate", "migrate --print"].map(command);
-                write!(f, "no such table. Run: {ours} (for your DBA: {dba})")
-            }
+            Self::NotCreated => write!(f, "no such table. {}", migrate_advice()),
             Self::Dropped => write!(
                 f,
-                "no such table any more, so its stored offsets are lost. Restore it from the same backup as \
-                 the target tables, or run: {}",
+                "no such table any more, so its stored offsets are lost. Restore the whole database, or see \
+                 {RECOVERING_OFFSETS}. To create an empty table, run: {}",
                 command("migrate")
             ),
             Self::AdoptionInterrupted => write!(

@@ -91,6 +91,7 @@ trait OpenSink: Any + Send + Sync {
     fn target(&self, topic: &str) -> String;
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
     fn can_duplicate(&self, topic: &str) -> bool;
+    async fn can_start_over(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
     fn target_tables(&self, topic: &str) -> Vec<TargetTable>;
     fn origin(&self, topic: &str) -> Option<Origin>;
     fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError>;
@@ -137,6 +138,10 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
 
     fn can_duplicate(&self, topic: &str) -> bool {
         self.sink.can_duplicate(topic)
+    }
+
+    async fn can_start_over(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
+        self.sink.can_start_over(tx.get_mut(), topic).await
     }
 
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
@@ -259,6 +264,10 @@ impl Sink<ErasedStore> for ErasedSink {
 
     fn can_duplicate(&self, topic: &str) -> bool {
         self.0.can_duplicate(topic)
+    }
+
+    async fn can_start_over(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
+        self.0.can_start_over(tx, topic).await
     }
 
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {

@@ -41,12 +41,14 @@ use crate::model::topics::Topics;
 use crate::runtime::metrics::emit;
 use crate::runtime::supervisor::handover::MirroredGroup;
 use crate::runtime::supervisor::live::LiveSink;
+use crate::runtime::supervisor::lost_offsets::{HeldTopics, LostOffsetsGuard};
 use crate::runtime::supervisor::preflight::EmptyTargetCheck;
 use crate::runtime::supervisor::stalls::{REFUSED, StallCause, StallScope};
 use crate::runtime::supervisor::starts;
 use crate::runtime::supervisor::state::{ClaimFinding, PartitionHalt};
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::util::back_off::back_off;
+use crate::util::command_hints::RECOVERING_OFFSETS;
 use crate::util::partition_log::log_partition;
 
 /// A database session of our own consumer group that blocks a claim for this long is considered frozen.
@@ -66,6 +68,8 @@ pub(crate) enum ClaimResult {
     Claimed { place: TopicPartition, topic_id: Arc<str>, claim: ClaimNumber, claimed: Claimed },
     /// The partition cannot run. `found` is what the claim learned about its row.
     Halted { place: TopicPartition, claim: ClaimNumber, halt: PartitionHalt, found: ClaimFinding },
+    /// The claims of these partitions wait for an internal table that does not exist.
+    NoTable(Vec<TopicPartition>),
     /// The target has lost the offsets together with the data, so the sink can start over.
     TargetEmptied,
 }
@@ -141,6 +145,8 @@ pub(crate) struct Claimer<S> {
     /// The topics that have been claimed before. If the store has no record of such a topic, somebody has
     /// emptied its tables.
     pub(crate) claimed_topics: TopicSet,
+    /// Finds the other topics that must not be given a first position.
+    pub(crate) lost_offsets: LostOffsetsGuard,
     /// Finds out whether the target has lost its data too, if the sink may then start over.
     pub(crate) empty_target_check: Option<EmptyTargetCheck>,
     /// The topics for which the warning about a missing topic id has been logged.
@@ -196,6 +202,8 @@ struct RegisteredTopics {
     identities: BTreeMap<Arc<str>, TopicIdentity>,
     /// The topics that were claimed before, and of which the store has no record now.
     lost: BTreeSet<Arc<str>>,
+    /// The other topics that wait for an operator to give them a position.
+    held: HeldTopics,
     /// Why the first of the remaining topics could not be registered.
     failure: Option<Failure>,
 }
@@ -246,9 +254,12 @@ impl<S: Store> Claimer<S> {
         });
 
         let places = requests.iter().map(|request| &request.place);
-        let is_new = self.report_stall(places, &stall_kind(failure), &format!("claim: {failure}"));
+        let is_new = self.report_stall(places.clone(), &stall_kind(failure), &format!("claim: {failure}"));
         if is_new && !is_logged {
             tracing::warn!(class = failure.class.label(), "claim: {failure}; trying again");
+        }
+        if is_new && failure.is_missing_table() {
+            self.send_result(ClaimResult::NoTable(places.cloned().collect()));
         }
     }
 
@@ -298,6 +309,8 @@ impl<S: Store> Claimer<S> {
                 identified.push(IdentifiedRequest { want, claim: request.claim });
             } else if topics.lost.contains(&request.place.topic) {
                 lost.push(request.clone());
+            } else if topics.held.contains_key(&request.place.topic) {
+                self.halt_held_partition(request, &topics.held);
             } else {
                 unclaimed.unidentified.push(request.clone());
             }
@@ -307,6 +320,9 @@ impl<S: Store> Claimer<S> {
         if identified.is_empty() {
             return Ok(unclaimed);
         }
+
+        let patterns = self.lost_offsets.record_patterns(&*self.store, &self.monitor, &self.identity);
+        self.with_timeout("recording the patterns", patterns).await?;
 
         let rows: Vec<Wanted> = identified.iter().map(|request| request.want.clone()).collect();
         let answers = self.with_timeout("claim", self.store.claim(&self.identity, &rows)).await?;
@@ -420,11 +436,11 @@ impl<S: Store> Claimer<S> {
                 ClaimFinding::NoRow,
             ),
             _ => (
-                PartitionHalt::stopped(
-                    "its offset row is missing although the topic was claimed before, so the row must have \
-                     been deleted, or moved to a copy of the topic. The records already written are still in the \
-                     table, and a reset to an earlier offset writes them again",
-                ),
+                PartitionHalt::stopped(format!(
+                    "its offset row is missing, although its topic is recorded. The row was lost or moved to a \
+                     copy of the topic, or only other partitions have been given a position. A position that is \
+                     too low repeats records, and one that is too high skips them. See {RECOVERING_OFFSETS}"
+                )),
                 ClaimFinding::NoRow,
             ),
         };
@@ -450,10 +466,14 @@ impl<S: Store> Claimer<S> {
         let facts = self.monitor.topics(&names).await.map_err(starts::from_kafka)?;
         let recorded = self.with_timeout("topics", self.store.recorded(&names)).await?;
 
-        let mut topics = RegisteredTopics::default();
+        let held = self.held_topics(&facts, &recorded).await?;
+        let mut topics = RegisteredTopics { held, ..RegisteredTopics::default() };
         for (facts, recorded) in facts.into_iter().zip(recorded) {
             if recorded.is_none() && self.claimed_topics.contains(&facts.name) {
                 topics.lost.insert(facts.name);
+                continue;
+            }
+            if topics.held.contains_key(&facts.name) {
                 continue;
             }
 

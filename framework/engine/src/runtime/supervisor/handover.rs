@@ -151,16 +151,13 @@ impl WatchedGroup {
     ) -> Self {
         let source = settings.clone();
         let source: PropertySource = Arc::new(move || source.properties());
-        let places = partitions.iter().flat_map(|(topic, count)| {
-            (0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition))
-        });
         let client = GroupClient::alone(&source, &name);
         client.prepare();
         Self {
             key: format!("sinks.{}.{key}", settings.name),
             monitor: monitor.clone(),
             client,
-            places: places.collect(),
+            places: super::starts::places(partitions),
             name,
         }
     }

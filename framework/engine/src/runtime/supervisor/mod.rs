@@ -12,6 +12,7 @@ mod foreign_members;
 mod handover;
 mod lag_ages;
 mod live;
+mod lost_offsets;
 mod new_topics;
 pub(crate) mod preflight;
 mod refused_topics;

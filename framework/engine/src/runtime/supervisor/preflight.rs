@@ -21,6 +21,7 @@ mod copied_topics;
 mod emptied;
 mod expired_history;
 mod filled_targets;
+mod first_start;
 mod matches;
 mod new_targets;
 mod other_groups;
@@ -58,6 +59,7 @@ use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::completeness::CompletenessTracker;
 use crate::runtime::supervisor::handover::{HandoverFindings, HandoverGuard, MirrorComparison};
 use crate::runtime::supervisor::live::LiveSink;
+use crate::runtime::supervisor::lost_offsets::HeldTopics;
 use crate::runtime::supervisor::samples;
 use crate::runtime::supervisor::startup_retry::StartupRetry;
 use crate::runtime::supervisor::subscription::Subscription;
@@ -183,7 +185,7 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
     let identity = checks.take_possession_and_identify(&cluster.id).await?;
     checks.log_guarantee(&opened.topic_targets, &offsets_table, cluster.named.topic_id_support);
 
-    let CheckedHandover { handover, findings, inherited_tables } =
+    let CheckedHandover { handover, findings, inherited_tables, without_offsets } =
         refuse_unsafe_start::<S, K>(&checks, &opened, &topics, &identity).await?;
 
     // Look for problems in the tables, in sampled records and in the history of the topics.
@@ -201,7 +203,10 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
         checks
             .store_takeover(&inherited_tables, &handover, &identity, &stored_targets, &claimed_topics)
             .await?;
-        checks.register_topics(&identity, &stored_targets, &cluster.named.missing, &topics.matched).await?;
+        let missing = &cluster.named.missing;
+        checks
+            .register_topics(&identity, &stored_targets, missing, &topics.matched, &without_offsets)
+            .await?;
     }
 
     // Prepare the state that the running sink takes over.
@@ -276,6 +281,8 @@ struct CheckedHandover {
     /// The offsets of a takeover, and whether the mirrored offsets match the stored ones.
     findings: HandoverFindings,
     inherited_tables: InheritedTables,
+    /// The topics that wait for a position, or that start over although they have mirrored offsets.
+    without_offsets: HeldTopics,
 }
 
 /// Refuses a start that would lose or duplicate rows, for example because another program writes them too.
@@ -290,13 +297,15 @@ async fn refuse_unsafe_start<S: Store, K: Sink<S>>(
 
     // Another consumer group can also advance in a topic that this sink leaves out.
     let handover = checks.guard_handover(&topics.partitions_with_left_out, identity).await?;
+    let without_offsets =
+        checks.refuse_lost_offsets(&handover, opened.sink.as_ref(), &topics.partitions).await?;
     let findings = retry.kafka(|| handover.inspect(settings, &**store)).await?;
     let inherited_tables =
         checks.find_inherited_tables(opened, &topics.partitions, &findings.takeover).await?;
 
-    checks.refuse_duplicates(opened, &topics.partitions, &findings.takeover).await?;
+    checks.refuse_duplicates(opened, &topics.partitions, &findings.takeover, &without_offsets).await?;
     retry.database(|| check_connector::<S, K>(store, settings, is_real_start)).await?;
-    Ok(CheckedHandover { handover, findings, inherited_tables })
+    Ok(CheckedHandover { handover, findings, inherited_tables, without_offsets })
 }
 
 /// Returns the target of each topic under the name that offset rows store.

@@ -171,6 +171,15 @@ impl SinkTask {
         self
     }
 
+    /// Does the same as `start = "none"`: a topic without stored offsets is not read until `reset` has given it
+    /// a position. This keeps a sink that has lost its offsets from writing its records again. It takes
+    /// precedence over [`SinkSettings::start`] and [`start_group`](Self::start_group).
+    #[must_use]
+    pub fn require_offsets(mut self, require_offsets: bool) -> Self {
+        self.settings.options.requires_offsets = require_offsets;
+        self
+    }
+
     /// Sets the minimum time between two transactions of a writer that are not full. It is limited to one
     /// second. The default is 100 ms, or zero if the settings do not have the default linger time.
     #[must_use]

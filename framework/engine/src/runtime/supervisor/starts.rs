@@ -1,5 +1,6 @@
 //! Resolves start policies to offsets.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::clients::kafka::{Monitor, MonitorError, PartitionBounds};
@@ -7,6 +8,14 @@ use crate::model::error::{Class, Failure};
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
 use crate::model::store::{Starts, TopicIdentity};
+
+/// Lists the partitions of topics that are given with their partition counts.
+pub(crate) fn places(partitions: &BTreeMap<Arc<str>, i32>) -> Vec<TopicPartition> {
+    let places = partitions.iter().flat_map(|(topic, count)| {
+        (0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition))
+    });
+    places.collect()
+}
 
 /// Reads the start and end offsets of all these partitions. If any cannot be read, the whole call fails and
 /// should be retried.
@@ -68,6 +77,12 @@ pub(crate) async fn of_topic(
         policy => resolve(monitor, &places, policy).await?,
     };
     Ok(Starts { topic: topic.clone(), policy, first, beginning })
+}
+
+/// Returns what a store needs to record a name, such as a pattern, as a topic without partitions.
+pub(crate) fn of_name(name: &Arc<str>, policy: StartPolicy) -> Starts {
+    let topic = TopicIdentity { name: Arc::clone(name), id: "".into(), target: Arc::clone(name) };
+    Starts { topic, policy, first: Vec::new(), beginning: Vec::new() }
 }
 
 /// Classifies the error of a metadata request.

@@ -10,12 +10,14 @@ use crate::model::custom_sink::stray_commit;
 use crate::model::record::TopicPartition;
 use crate::runtime::supervisor::catch_up::CatchUpTracker;
 use crate::runtime::supervisor::live::LiveSink;
+use crate::runtime::supervisor::lost_offsets;
 use crate::runtime::supervisor::preflight::StartupCheckReport;
 use crate::runtime::supervisor::sinks::SinkOutcome;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::state::{HaltCategory, PartitionHalt, PartitionMachine};
 use crate::runtime::supervisor::watchers::open_transactions::OpenTransactionTracker;
 use crate::util::command_hints;
+use crate::util::partition_log::log_partition;
 use crate::util::plural::counted;
 
 /// After this long without an assignment, the log says that the sink is waiting for its group.
@@ -348,20 +350,10 @@ impl StatusLogger {
         }
     }
 
-    /// Logs the stop of a partition whose topic is lost, with the command that resets the topic.
+    /// Logs the stop of a partition whose topic has no stored offsets, with the ways to give it some.
     fn log_lost_topic(&self, place: &TopicPartition, halt: &PartitionHalt, flow: &str) {
-        let name = &self.name;
-        let topic = &*place.topic;
-        let partition = place.partition;
-        let remedy =
-            command_hints::command(format_args!("reset {name} {topic} --to earliest --reason \"...\""));
-        tracing::error!(
-            topic,
-            partition,
-            "{place} stopped: {}. {flow}. You can reset the topic to a time or to latest. To rebuild an \
-             empty target, run: {remedy}",
-            halt.reason
-        );
+        let advice = lost_offsets::advice(&self.name, &place.topic);
+        log_partition!(error, place, "{place} stopped: {}. {flow}. {advice}", halt.reason);
     }
 
     /// Logs the stop of a partition that needs a new offset, with the command that sets it.

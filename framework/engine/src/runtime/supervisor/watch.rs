@@ -232,7 +232,9 @@ async fn poll_rows<S: Store>(
         }
 
         let places: Vec<TopicPartition> = quiet.keys().cloned().collect();
-        if let Ok(Ok(rows)) = tokio::time::timeout(LOOK_MAX, store.rows(&places)).await {
+        let Ok(rows) = tokio::time::timeout(LOOK_MAX, store.rows(&places)).await else { continue };
+        // The rows of a dropped table are absent too.
+        if let Ok(rows) = rows.or_else(|failure| failure.is_missing_table().then(Vec::new).ok_or(failure)) {
             let there: HashSet<&TopicPartition> = rows.iter().map(|row| &row.place).collect();
             let absent: Vec<_> = quiet
                 .iter()

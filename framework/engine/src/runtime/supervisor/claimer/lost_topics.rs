@@ -1,4 +1,4 @@
-//! Handles the partitions of topics that were claimed before, and of which the store has no record now.
+//! Handles the partitions of topics that the store has no record of, and that must not begin as new ones.
 
 use super::*;
 
@@ -25,12 +25,41 @@ impl<S: Store> Claimer<S> {
             }
 
             let reason = "its offset row is missing, and so is the record of its topic, although the topic was \
-                          claimed before. They were deleted, the target has lost its data, or row-level security \
-                          hides them, which check reports. Whatever is still in the target is written again by a \
-                          reset to an earlier position";
-            let halt = PartitionHalt { is_topic_lost: true, ..PartitionHalt::stopped(reason) };
-            self.send_result(ClaimResult::Halted { place, claim, halt, found: ClaimFinding::NoRow });
+                          claimed before. The internal tables were emptied or created again, the target has lost \
+                          its data, or row-level security hides them, which check reports";
+            self.halt_without_topic(place, claim, reason.to_owned());
         }
         Ok(())
+    }
+
+    /// Returns the topics that this process is about to claim first, and whose offsets may have been lost.
+    pub(super) async fn held_topics(
+        &self,
+        topics: &[TopicFacts],
+        recorded: &[Option<i32>],
+    ) -> Result<HeldTopics, Failure> {
+        let mut new = BTreeMap::new();
+        for (facts, recorded) in topics.iter().zip(recorded) {
+            if let (TopicState::Exists { partitions, .. }, None) = (&facts.state, recorded)
+                && !self.claimed_topics.contains(&facts.name)
+            {
+                new.insert(Arc::clone(&facts.name), *partitions);
+            }
+        }
+        self.with_timeout("looking for lost offsets", self.lost_offsets.held_topics(&*self.store, &new)).await
+    }
+
+    /// Stops a partition of one of the `held` topics. The reason shows only its own mirrored offset.
+    pub(super) fn halt_held_partition(&self, request: &ClaimRequest, held: &HeldTopics) {
+        let ClaimRequest { place, claim } = request.clone();
+        let mirrored = held.get(&place.topic).and_then(|offsets| offsets.get(&place));
+        let mirrored = BTreeMap::from_iter(mirrored.map(|offset| (place.clone(), *offset)));
+        let reason = self.lost_offsets.explain(&HeldTopics::from([(Arc::clone(&place.topic), mirrored)]));
+        self.halt_without_topic(place, claim, reason);
+    }
+
+    fn halt_without_topic(&self, place: TopicPartition, claim: ClaimNumber, reason: String) {
+        let halt = PartitionHalt { is_topic_lost: true, ..PartitionHalt::stopped(reason) };
+        self.send_result(ClaimResult::Halted { place, claim, halt, found: ClaimFinding::NoRow });
     }
 }

@@ -16,8 +16,11 @@ use crate::model::error::{Class, Failure, FailureCause};
 use crate::model::record::TopicPartition;
 use crate::model::store::{Identity, Starts, Store, TopicIdentity};
 use crate::runtime::supervisor::starts;
-use crate::util::command_hints::quoted;
+use crate::util::command_hints::{RECOVERING_OFFSETS, quoted};
 use crate::util::plural::counted;
+
+/// The section of the manual that says how to continue if the two groups disagree.
+const TAKEOVER_PAGE: &str = "docs/start/from-kafka-connect.md#how-the-offsets-are-taken-over";
 
 pub(in crate::runtime::supervisor) struct PredecessorGroup(pub(super) WatchedGroup);
 
@@ -143,7 +146,8 @@ impl PredecessorGroup {
         if let Some(holder) = holders.as_ref().ok().and_then(|holders| holders.first()) {
             return Err(self.0.refusal(&format!(
                 "has a member again ({} at {}), which reads records that this sink writes too. Stop it, and \
-                 check for duplicate rows. If that group now writes elsewhere, remove start",
+                 check for duplicate rows. If that group now writes elsewhere, set start = \"none\", which \
+                 ends this check against duplicates",
                 holder.client, holder.host
             )));
         }
@@ -154,8 +158,7 @@ impl PredecessorGroup {
             None => holders.map(|_| committed),
             Some(moved) => Err(self.0.refusal(&format!(
                 "has offsets that differ from those this sink started at: {moved}. Records that both have \
-                 read may be in the table twice. To continue from the stored offsets, remove start; to \
-                 continue from the offsets of that group, set group to a new name"
+                 read may be in the table twice. Check which of them the table has, and see {TAKEOVER_PAGE}"
             ))),
         }
     }
@@ -224,19 +227,19 @@ impl PredecessorGroup {
         let why = if committed.is_empty() {
             "has no offset for any topic of this sink. Check the name: the group of a Kafka Connect \
              connector is connect-NAME. Offsets expire when a group has had no member for 7 days. If the \
-             connector has never run, set start = \"earliest\". If the migration is complete and this is a new \
-             topic, remove start"
+             connector has never written these topics, remove start, so that the sink writes all their records"
                 .to_owned()
         } else if committed.iter().all(|one| one.metadata == MIRRORED) {
             "has only offsets that oncesink mirrored, which may not match the rows written. To continue \
-             from its stored offsets, remove start and set group to this name"
+             from its stored offsets, set group to this name and set start = \"none\""
                 .to_owned()
         } else if let Some(taker) = taker.filter(|_| !settings.into_rows) {
             format!(
                 "was taken over before, by group {taker:?}, but this sink has no stored offsets from that \
                  takeover, so the records written since would be written again. If the sink, the group or \
-                 the database was renamed, configure the old name. If those rows are not in this table, set \
-                 into_rows = \"accept\""
+                 the database was renamed, configure the old name. If the offsets were lost, see \
+                 {RECOVERING_OFFSETS}. If the table has none of those records, set into_rows = \"accept\", \
+                 which writes them all"
             )
         } else {
             return Ok(());
@@ -260,10 +263,11 @@ impl PredecessorGroup {
         }
         let Some(wrong) = listed(wrong.into_iter()) else { return Ok(found) };
         Err(self.0.refusal(&format!(
-            "has no usable offset for some partitions: {wrong}. Set an offset for each of them, for \
-             instance: kafka-consumer-groups.sh --bootstrap-server BROKERS --group {} --topic \
-             TOPIC:PARTITION --reset-offsets --to-earliest --execute. If the migration is complete and this \
-             is a new topic, remove start",
+            "has no usable offset for some partitions: {wrong}. Set each of them to the offset after its \
+             last record in the table, since a lower one repeats records and a higher one skips them: \
+             kafka-consumer-groups.sh --bootstrap-server BROKERS --group {} --topic TOPIC:PARTITION \
+             --reset-offsets --to-offset OFFSET --execute. If the migration is complete and this is a new \
+             topic, remove start, so that the sink writes all its records",
             quoted(&self.0.name)
         )))
     }

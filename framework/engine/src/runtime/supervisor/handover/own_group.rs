@@ -6,7 +6,8 @@ use crate::clients::kafka::MIRRORED;
 use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
-use crate::model::store::{Identity, Starts, Store, TopicIdentity};
+use crate::model::store::{Identity, Store};
+use crate::runtime::supervisor::starts;
 use crate::util::command_hints::command;
 use crate::util::plural::counted;
 
@@ -26,9 +27,7 @@ pub(in crate::runtime::supervisor) async fn note_mirrored<S: Store>(
     store: &S,
     identity: &Identity,
 ) -> Result<(), Failure> {
-    let topic = TopicIdentity { name: MIRROR_NOTE.into(), id: "".into(), target: MIRROR_NOTE.into() };
-    let note = Starts { topic, policy: StartPolicy::Earliest, first: Vec::new(), beginning: Vec::new() };
-    store.register(identity, &note).await
+    store.register(identity, &starts::of_name(&MIRROR_NOTE.into(), StartPolicy::Earliest)).await
 }
 
 pub(crate) struct MirroredGroup(pub(super) WatchedGroup);
@@ -44,9 +43,9 @@ impl MirroredGroup {
             theirs.metadata != MIRRORED && theirs.offset > ours
         }) {
             return Err(self.0.refusal(&format!(
-                "was advanced by another program: {ahead}. The records that it wrote would be written \
-                 again, with or without mirror_offsets. To continue where it stopped, set group to a new name \
-                 and set start = \"group:{}\". If it wrote nothing to this target, delete the group in Kafka",
+                "was advanced by another program: {ahead}. Check whether the target has those records. If \
+                 it has all of them, set group to a new name and set start = \"group:{}\", which skips them. If \
+                 it has none, delete the group in Kafka, so that the sink writes them all",
                 self.0.name
             )));
         }
@@ -69,9 +68,22 @@ impl MirroredGroup {
     /// Returns the offsets that were last committed by another program. A foreign member may have held a
     /// partition since this sink started.
     pub(crate) async fn foreign_offsets(&self, places: &[TopicPartition]) -> Result<OffsetMap, Failure> {
+        self.offsets_where(places, |metadata| metadata != MIRRORED).await
+    }
+
+    /// Returns the offsets that this sink has mirrored.
+    pub(crate) async fn own_offsets(&self, places: &[TopicPartition]) -> Result<OffsetMap, Failure> {
+        self.offsets_where(places, |metadata| metadata == MIRRORED).await
+    }
+
+    async fn offsets_where(
+        &self,
+        places: &[TopicPartition],
+        has_metadata: fn(&str) -> bool,
+    ) -> Result<OffsetMap, Failure> {
         let committed = self.0.client.offsets(places, ANSWER_MAX).await;
         let committed = committed.map_err(|trouble| self.0.trouble(&trouble))?.into_iter();
-        Ok(committed.filter(|one| one.metadata != MIRRORED).map(|one| (one.place, one.offset)).collect())
+        Ok(committed.filter(|one| has_metadata(&one.metadata)).map(|one| (one.place, one.offset)).collect())
     }
 
     /// Fails if Kafka Connect is a member of the group. Partitions would move between it and us, and each

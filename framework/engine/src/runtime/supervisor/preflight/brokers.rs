@@ -89,12 +89,7 @@ pub(super) async fn ends(
     monitor: &Monitor,
     partitions: &BTreeMap<Arc<str>, i32>,
 ) -> Result<BTreeMap<TopicPartition, i64>, Failure> {
-    let places: Vec<TopicPartition> = partitions
-        .iter()
-        .flat_map(|(topic, count)| {
-            (0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition))
-        })
-        .collect();
+    let places = starts::places(partitions);
     let ends = starts::all_ends(monitor, &places).await?;
     Ok(places.into_iter().zip(ends).map(|(place, ends)| (place, ends.last_stable)).collect())
 }

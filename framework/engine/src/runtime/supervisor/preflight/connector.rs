@@ -22,7 +22,8 @@ fn refusal(settings: &SinkSettings, recorded: &str, ours: &str) -> Failure {
     Failure::configuration(format!(
         "sinks.{name}: the records of group {group:?} are written by the {recorded}, and the {ours} would \
          bypass its rules. Use the program that contains that connector. To change the connector on purpose, \
-         run the sink once with sinks.{name}.into_rows = \"accept\""
+         run the sink once with sinks.{name}.into_rows = \"accept\", which also turns off the checks against \
+         duplicates"
     ))
 }
 

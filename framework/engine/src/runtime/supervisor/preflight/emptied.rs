@@ -27,7 +27,8 @@ pub(crate) fn empty_target_check<S: Store, K: Sink<S>>(
     config: &ConfigSource<K::Config>,
     subscription: &Subscription,
 ) -> Option<EmptyTargetCheck> {
-    if !store.is_volatile() || settings.start == StartPolicy::Latest || settings.start_group.is_some() {
+    let is_start_repeatable = settings.start != StartPolicy::Latest && settings.start_group.is_none();
+    if !store.is_volatile() || !is_start_repeatable || settings.options.requires_offsets {
         return None;
     }
 

@@ -10,6 +10,7 @@ use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
 use crate::model::store::{Store, copies};
 use crate::model::topics::Topics;
+use crate::util::command_hints::RECOVERING_OFFSETS;
 
 /// The SQLSTATEs for a missing privilege in Postgres, and in MySQL and MariaDB.
 const DENIED: [&str; 2] = ["42501", "42000"];
@@ -94,12 +95,12 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
             };
 
             return Err(Failure::fatal(format!(
-                "sinks.{name}: {table} holds rows already, and group {:?} has no stored offset for it: \
-                 reading from {} could duplicate rows that another group has written. If the group or the \
-                 database was renamed, configure the old name. To continue where Kafka Connect or another \
-                 consumer stopped, set sinks.{name}.start = \"group:connect-NAME\" to its group. If the \
-                 rows come from elsewhere, set sinks.{name}.into_rows = \"accept\". To read only new \
-                 records, set sinks.{name}.start = \"latest\"{copy_advice}",
+                "sinks.{name}: {table} holds rows already, and group {:?} has no stored offset for it, so \
+                 reading from {} could duplicate them. If the group or the database was renamed, configure \
+                 the old name. If this sink wrote them, see {RECOVERING_OFFSETS}{copy_advice}. If Kafka Connect \
+                 or another consumer wrote them, set sinks.{name}.start = \"group:connect-NAME\" to its group, \
+                 which skips the records that it has read. If no row came from these topics, set \
+                 sinks.{name}.into_rows = \"accept\", which would otherwise write their records twice",
                 settings.group, settings.start
             )));
         }
@@ -132,8 +133,8 @@ fn explain_failed_check(error: SinkError, name: &str, table: &str) -> Failure {
             .context(&format!("sinks.{name}: {table} is locked by another session or cannot be used"));
     }
     failure.context(&format!(
-        "sinks.{name}: cannot check whether {table} holds rows (GRANT SELECT on it, or set \
-         into_rows = \"accept\")"
+        "sinks.{name}: cannot check whether {table} holds rows (GRANT SELECT on it. If no row came from \
+         these topics, into_rows = \"accept\" skips this check against duplicates)"
     ))
 }
 

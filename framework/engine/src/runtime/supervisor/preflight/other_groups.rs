@@ -42,7 +42,8 @@ pub(super) async fn refuse_other_groups<S: Store, K: Sink<S>>(
             return Err(Failure::configuration(format!(
                 "sinks.{name}: consumer group {group:?} also writes topic {topic} into {target}, so group {:?} \
                  would repeat or miss records. Continue with group {group:?}. If the two groups write different \
-                 data on purpose, set sinks.{name}.into_rows = \"accept\"",
+                 data on purpose, set sinks.{name}.into_rows = \"accept\", which turns off this check \
+                 against duplicates",
                 settings.group
             )));
         }

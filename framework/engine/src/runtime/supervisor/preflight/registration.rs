@@ -13,8 +13,8 @@ use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::stalls::{ABSENT, StallCause, StallScope};
 use crate::runtime::supervisor::starts;
 
-/// Registers the patterns that a sink uses for the first time, with the topics that they match.
-pub(super) struct PatternRegistrar<'c, S> {
+/// Registers existing topics before their first claim, and the patterns that a sink uses for the first time.
+pub(super) struct TopicRegistrar<'c, S> {
     pub(super) settings: &'c SinkConfig,
     pub(super) store: &'c Arc<S>,
     pub(super) monitor: &'c Monitor,
@@ -22,7 +22,7 @@ pub(super) struct PatternRegistrar<'c, S> {
     pub(super) targets: &'c BTreeMap<Arc<str>, Arc<str>>,
 }
 
-impl<S: Store> PatternRegistrar<'_, S> {
+impl<S: Store> TopicRegistrar<'_, S> {
     /// Registers the topics that match a new pattern at the positions of the start policy, and then the
     /// pattern itself as a topic without partitions. Any unrecorded match that is found later is read from
     /// its beginning, even if it was created while no process ran. The pattern comes last, so that an
@@ -44,15 +44,16 @@ impl<S: Store> PatternRegistrar<'_, S> {
                 .filter(|(_, known)| known.is_none())
                 .map(|(name, _)| name)
                 .collect();
-            for facts in self.monitor.topics(&new).await.map_err(starts::from_kafka)? {
-                self.record(facts).await?;
-            }
+            self.topics(&new).await?;
+            self.store.register(self.identity, &starts::of_name(pattern.text(), self.settings.start)).await?;
+        }
+        Ok(())
+    }
 
-            let name = Arc::clone(pattern.text());
-            let topic = TopicIdentity { target: Arc::clone(&name), name, id: "".into() };
-            let starts =
-                Starts { topic, policy: self.settings.start, first: Vec::new(), beginning: Vec::new() };
-            self.store.register(self.identity, &starts).await?;
+    /// Registers these topics at the positions of the start policy.
+    pub(super) async fn topics(&self, names: &[Arc<str>]) -> Result<(), Failure> {
+        for facts in self.monitor.topics(names).await.map_err(starts::from_kafka)? {
+            self.record(facts).await?;
         }
         Ok(())
     }
@@ -88,7 +89,9 @@ pub(super) async fn report_missing_topics<S: Store>(
                 Ok(Some(near)) => format!(". Did you mean {near}?"),
                 _ => String::new(),
             };
-            format!("does not exist; waiting for it, and it will be read from its beginning{meant}")
+            let is_held = settings.options.requires_offsets && recorded.is_none();
+            let outlook = if is_held { "once reset has given it a position" } else { "from its beginning" };
+            format!("does not exist; waiting for it, and it will be read {outlook}{meant}")
         } else if store.group_identities().await?.iter().any(is_foreign) {
             format!(
                 "does not exist here, and its stored offsets belong to another Kafka cluster. If a mirror has \
@@ -99,7 +102,8 @@ pub(super) async fn report_missing_topics<S: Store>(
             let reset = format!("reset {} {topic} --to earliest --reason \"...\"", settings.name);
             format!(
                 "does not exist any more, but it has stored offsets. If it is created again, it will not be \
-                 read until you run: {}",
+                 read without a reset. To write all its records, which repeats any that were written before, \
+                 run: {}",
                 crate::util::command_hints::command(reset)
             )
         };

@@ -5,7 +5,7 @@ use super::expired_history::expired_history;
 use super::filled_targets::claimed_from_the_past;
 use super::matches::WritableTopics;
 use super::other_groups::refuse_other_groups;
-use super::registration::{PatternRegistrar, register_missing_topics, report_missing_topics};
+use super::registration::{TopicRegistrar, register_missing_topics, report_missing_topics};
 use super::*;
 use crate::clients::kafka::TransactionContents;
 use crate::model::topics::Topics;
@@ -235,12 +235,14 @@ impl<S: Store> StartupChecks<'_, S> {
         Ok(inherited)
     }
 
-    /// Refuses targets that already hold the records, or that another group or sink fills.
+    /// Refuses targets that already hold the records, or that another group or sink fills. The first start of
+    /// the topics in `without_offsets` has already been decided.
     pub(super) async fn refuse_duplicates<K: Sink<S>>(
         &self,
         opened: &OpenedTargets<K>,
         partitions: &BTreeMap<Arc<str>, i32>,
         takeover: &TakeoverOffsets,
+        without_offsets: &HeldTopics,
     ) -> Result<(), Failure> {
         let Self { settings, store, monitor, selection, retry, .. } = *self;
         let OpenedTargets { sink, topic_targets: tables } = opened;
@@ -248,7 +250,9 @@ impl<S: Store> StartupChecks<'_, S> {
 
         let refuse_filled = || async {
             let mut read_from_past = claimed_from_the_past(settings, store, selection, tables).await?;
-            read_from_past.retain(|topic| !takeover.fills_table_of(topic, tables));
+            read_from_past.retain(|topic| {
+                !takeover.fills_table_of(topic, tables) && !without_offsets.contains_key(topic)
+            });
 
             refuse_filled_targets(settings, store, sink.as_ref(), partitions, tables, &read_from_past)
                 .await?;
@@ -315,18 +319,32 @@ impl<S: Store> StartupChecks<'_, S> {
         Ok(())
     }
 
-    /// Registers the named topics that do not exist yet, and the topics that match a new pattern.
+    /// Registers the named topics that do not exist yet, the topics that start over, and those that match a new
+    /// pattern. With `start = "none"`, only an operator gives a topic its first position.
     pub(super) async fn register_topics(
         &self,
         identity: &Identity,
         targets: &BTreeMap<Arc<str>, Arc<str>>,
         unknown: &[Arc<str>],
         matched: &[MatchedTopic],
+        without_offsets: &HeldTopics,
     ) -> Result<(), Failure> {
         let Self { settings, store, monitor, retry, .. } = *self;
+        if settings.options.requires_offsets {
+            return Ok(());
+        }
+
         retry.database(|| register_missing_topics(settings, store, identity, unknown, targets)).await?;
 
-        let registrar = PatternRegistrar { settings, store, monitor, identity, targets };
+        // A claim would hold these topics back, because it does not examine their tables.
+        let registrar = TopicRegistrar { settings, store, monitor, identity, targets };
+        for topic in without_offsets.keys() {
+            tracing::warn!(
+                "topic {topic}: Kafka has mirrored offsets, but none are stored. Starting over from earliest, \
+                 because its tables are empty or a repeated record changes nothing"
+            );
+            retry.database(|| registrar.topics(std::slice::from_ref(topic))).await?;
+        }
         retry.database(|| registrar.matches(self.selection, matched)).await
     }
 

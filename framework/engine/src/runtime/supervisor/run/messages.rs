@@ -3,6 +3,7 @@
 use super::*;
 use crate::clients::kafka::ConsumerEvent;
 use crate::runtime::supervisor::state::{ClaimFinding, HaltCategory};
+use crate::util::command_hints::RECOVERING_OFFSETS;
 use crate::util::units::show_duration;
 
 impl<S: Store> Supervisor<S> {
@@ -174,6 +175,7 @@ impl<S: Store> Supervisor<S> {
 
         match result {
             ClaimResult::TargetEmptied => self.start_over(),
+            ClaimResult::NoTable(places) => places.iter().for_each(|place| self.log_last_offset(place)),
             ClaimResult::Claimed { place, topic_id, claim, claimed } => {
                 if self.partitions.is_current(&place, claim) {
                     self.topics.on_claimed(&place.topic, &topic_id);
@@ -185,10 +187,26 @@ impl<S: Store> Supervisor<S> {
                     self.outside_changes.found_paused(&place, fence);
                 }
 
+                if found == ClaimFinding::NoRow {
+                    self.log_last_offset(&place);
+                }
+
                 self.partitions.record_claim_finding(&place, claim, found);
                 self.step(PartitionEvent::ClaimHalted { place, claim, halt });
             }
         }
+    }
+
+    /// Logs the offset of a partition whose row has disappeared. This process may have its only copy.
+    fn log_last_offset(&self, place: &TopicPartition) {
+        let Some(offset) = self.partitions.get(place).and_then(|partition| partition.stored) else { return };
+        tracing::error!(
+            topic = &*place.topic,
+            partition = place.partition,
+            offset,
+            "{place}: its stored offset cannot be found. The last offset that this process knows to be \
+             committed is {offset}, which is the next one to read. See {RECOVERING_OFFSETS}"
+        );
     }
 
     fn on_claimed(&mut self, place: TopicPartition, claim: ClaimNumber, claimed: &Claimed) {

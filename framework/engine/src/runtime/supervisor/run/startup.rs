@@ -37,6 +37,7 @@ use crate::runtime::supervisor::claimer::{
 use crate::runtime::supervisor::expiry::EventIdExpiry;
 use crate::runtime::supervisor::foreign_members::ForeignMemberWatcher;
 use crate::runtime::supervisor::live::LiveSink;
+use crate::runtime::supervisor::lost_offsets::LostOffsetsGuard;
 use crate::runtime::supervisor::new_topics::NewTopicWatcher;
 use crate::runtime::supervisor::preflight::{StartupCheckReport, empty_target_check};
 use crate::runtime::supervisor::refused_topics::RefusedTopicWatcher;
@@ -277,6 +278,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             subscription: subscription.clone(),
             mirror: checked.handover.mirrored_group.clone(),
             claimed_topics: checked.claimed_topics.clone(),
+            lost_offsets: LostOffsetsGuard::new(settings, &**store, &checked.handover)?,
             empty_target_check: empty_target_check::<S, K>(settings, store, target_config, subscription),
             topics_without_id: checked.topics_without_id.clone(),
             lock_waits: LockWaitPermits::default(),

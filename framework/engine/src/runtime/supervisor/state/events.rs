@@ -72,7 +72,7 @@ pub(crate) struct PartitionHalt {
     pub(crate) is_other_cluster: bool,
     /// Whether the partition has no row, as after a move to a copy with another name.
     pub(crate) may_be_moved: bool,
-    /// Whether the store has no record of the topic, so that only a reset of the whole topic works.
+    /// Whether the store has no record of the topic either.
     pub(crate) is_topic_lost: bool,
 }
 

@@ -1,0 +1,101 @@
+//! Mirrored offsets show that a sink has run, although its database has no offsets.
+
+use oncesink_test_support::eventually_within;
+use oncesink_test_support::process::Process;
+use oncesink_test_support::scrape::Http;
+
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, before_trigger, drop_internal_tables, on_all};
+
+on_all!(
+    #[slow_on(postgres, mysql)]
+    a_mirroring_sink_starts_over_only_if_that_is_harmless
+);
+
+const MIRROR: &str = "mirror_offsets = true";
+const REFUSAL: &str = "The sink has run before";
+
+async fn lose_offsets<P: TestDatabase>(pipeline: &TestPipeline<P>) {
+    drop_internal_tables(&pipeline.schema).await;
+    pipeline.cli("migrate").await.assert_success();
+}
+
+async fn wait_for_log(process: &Process, text: &'static str) -> String {
+    process.wait_for_line(move |line| line.text.contains(text), TIMEOUT).await.text
+}
+
+async fn a_mirroring_sink_starts_over_only_if_that_is_harmless<P: TestDatabase>() {
+    let mut pipeline = TestPipeline::<P>::create("remirrored", 1).await;
+    pipeline.sink_lines = MIRROR.to_owned();
+    pipeline.produce(10).await;
+    pipeline.run_until_end().await;
+    lose_offsets(&pipeline).await;
+
+    // No other option lifts the refusal, and neither does the removal of the mirror.
+    for lines in [format!("{MIRROR}\ninto_rows = 'accept'"), "into_rows = 'accept'".to_owned()] {
+        pipeline.sink_lines = lines;
+        pipeline.cli("run --until-end").await.assert_failure(3, &format!("{}/0 at 10", pipeline.topic));
+    }
+
+    // An empty table allows only a start that skips nothing.
+    pipeline.schema.execute(&format!("DELETE FROM \"{}\"", pipeline.topic)).await;
+    for start in ["latest", "2020-01-01T00:00:00Z", "group:other"] {
+        pipeline.sink_lines = format!("{MIRROR}\nstart = '{start}'");
+        pipeline.cli("run --until-end").await.assert_failure(3, REFUSAL);
+    }
+
+    pipeline.sink_lines = MIRROR.to_owned();
+    pipeline.cli("check").await.assert_success();
+    pipeline.run_until_end().await;
+    pipeline.assert_exactly_once().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn upserts_start_over_unless_a_trigger_would_fire_again() {
+    let mut pipeline = TestPipeline::new("reupserted", 1).await;
+    let table = pipeline.topic.clone();
+    pipeline.schema.execute(&format!("ALTER TABLE {table} ADD PRIMARY KEY (partition_id, seq)")).await;
+    pipeline.sink_lines =
+        format!("{MIRROR}\ntable = {{ mode = 'upsert', key_from = 'value', delete = 'none' }}");
+    pipeline.produce(10).await;
+    pipeline.run_until_end().await;
+
+    lose_offsets(&pipeline).await;
+    pipeline.produce(5).await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.count().await, 15);
+
+    let add = "NEW.amount = OLD.amount + NEW.amount";
+    let trigger = before_trigger::<oncesink_test_support::postgres::Schema>("adds", "UPDATE", &table, add);
+    pipeline.schema.execute(&trigger).await;
+    lose_offsets(&pipeline).await;
+    pipeline.cli("run --until-end").await.assert_failure(3, REFUSAL);
+}
+
+/// The second process has passed its startup checks before the loss, and has never had the partition.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_standby_process_does_not_take_a_loss_for_a_first_start() {
+    for (option, reason) in [(MIRROR, REFUSAL), ("start = 'none'", "and start is")] {
+        let mut pipeline = TestPipeline::new("standby", 1).await;
+        pipeline.produce(10).await;
+        pipeline.sink_lines = if option == MIRROR { MIRROR } else { "" }.to_owned();
+        pipeline.run_until_end().await;
+
+        pipeline.sink_lines = option.to_owned();
+        let owner = pipeline.run();
+        wait_for_log(&owner, "1 partition claimed").await;
+        let standby = pipeline.run();
+        let probes = Http::of(&standby).await;
+        eventually_within(TIMEOUT, || probes.get("/readyz"), |(code, _)| *code == 200).await;
+
+        lose_offsets(&pipeline).await;
+        pipeline.produce(5).await;
+        owner.terminate();
+        assert!(wait_for_log(&standby, "/0 stopped").await.contains(reason), "{}", standby.text());
+        assert_eq!(pipeline.count().await, 10);
+
+        // Neither process has changed the evidence for the next start.
+        standby.terminate();
+        assert_eq!(standby.wait_exit(TIMEOUT).await, 0);
+        pipeline.cli("run --until-end").await.assert_failure(3, reason);
+    }
+}
