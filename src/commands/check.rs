@@ -4,18 +4,19 @@
 //! one component does not hide the problems of the others. A sink that passes gets a *guarantee* in the
 //! report, which states how its records are delivered.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::SinkSection;
 use oncesink::internal::config::warnings_about_copies;
 use oncesink::store::operator_rules::{CommandError, StatusRow};
-use oncesink::{Failure, StartupCheckReport};
+use oncesink::{Failure, StartupCheckReport, command_hints};
 
 use super::check_fields::PromotedFields;
 use super::check_kafka::{KafkaCheck, check_kafka, check_registry};
 use super::check_report::{CheckFinding, CheckReport};
 use super::check_target::DatabaseCheck;
-use super::{CommandContext, group_conflict, operator_name, relay};
+use super::{CommandContext, cluster, group_conflict, operator_name, relay};
 use crate::exit::{CliError, Exit};
 use crate::terminal::Terminal;
 
@@ -85,6 +86,7 @@ async fn check_sink(
     if !report.is_ok_since(first_check) {
         return Ok(());
     }
+    report.checks.extend(partitions_without_offsets(context, sink, &topics).await);
 
     let startup = match startup_if_checked {
         Some(startup) => startup,
@@ -145,6 +147,38 @@ async fn report_startup(
         Some(Err(problem)) => report.checks.push(CheckFinding::warning("mirror", &sink.group, problem)),
         None => {}
     }
+}
+
+/// Warns about the partitions that have no stored offset although their topic is recorded. A sink does not
+/// read them until an operator gives them a position, but it reads the others.
+async fn partitions_without_offsets(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topics: &[Arc<str>],
+) -> Vec<CheckFinding> {
+    // The counts are read first, so that a first claim in between does not look like missing offsets. The
+    // check of the database reports why a store cannot be used.
+    let Ok(store) = context.store(sink) else { return Vec::new() };
+    let Ok(counts) = store.recorded(topics).await else { return Vec::new() };
+    let Ok(rows) = store.status(&sink.group).await else { return Vec::new() };
+    let stored = BTreeSet::from_iter(rows.into_iter().map(|row| row.place));
+
+    let mut findings = Vec::new();
+    for (topic, count) in topics.iter().zip(counts) {
+        let mut waiting = cluster::partitions(topic, count.unwrap_or(0));
+        waiting.retain(|place| !stored.contains(place));
+        let Some(first) = waiting.first() else { continue };
+
+        let numbers = Vec::from_iter(waiting.iter().map(|place| place.partition.to_string())).join(", ");
+        let reset =
+            command_hints::command(format!("reset {} {first} --to OFFSET --reason \"...\"", sink.name));
+        let message = format!(
+            "these partitions have no stored offset, and are not read until they have one: {numbers}. See \
+             docs/operations/backups.md#recovering-lost-offsets. To set the first, run: {reset}"
+        );
+        findings.push(CheckFinding::warning("topic", &**topic, message));
+    }
+    findings
 }
 
 /// Returns the stored offsets of a sink, or an empty list if its store cannot be created.

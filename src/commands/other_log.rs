@@ -128,7 +128,8 @@ pub(super) async fn describe_other_cluster(
         count.is_some_and(|count| count > 0) && stored.iter().all(|row| row.place.topic != **topic)
     })?;
     Some(format!(
-        "topic {topic}: its stored offsets were moved to a copy, or were deleted. {}",
+        "topic {topic}: its stored offsets were moved to a copy, or were deleted. If they were lost, see \
+         docs/operations/backups.md#recovering-lost-offsets. {}",
         copies::advice_without_offsets(&sink.name, topic)
     ))
 }

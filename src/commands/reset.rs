@@ -90,6 +90,10 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
     let reason = reset.reason.as_deref().unwrap_or_default();
     for planned in &mut resets {
         planned.guards = planned.choose_guards(&stored, target, reset.write_again || reset.delete_rows);
+        // A custom store cannot record a topic of which only one partition has an offset.
+        if store.controls().is_some() || sink.target.cluster().is_some() {
+            planned.guards.set_partition_count(planned.partition_count);
+        }
     }
 
     // The answer can take long, so the deletion does not rely on these checks and repeats them.
@@ -225,6 +229,8 @@ pub(super) fn require_read(sink: &SinkSection, topic: &str) -> Result<(), CliErr
 struct PlannedReset {
     place: PartitionSelector,
     topic: TopicIdentity,
+    /// The number of all partitions of the topic.
+    partition_count: i32,
     partitions: Vec<TopicPartition>,
     ends: Vec<PartitionBounds>,
     /// The next offset to read after the reset, for each of `partitions`.
@@ -262,7 +268,16 @@ impl PlannedReset {
         let (identity, can_duplicate) = inspect_target(context, sink, &place.topic).await?;
         let topic = TopicIdentity { name, id, target: identity.into() };
         let can_duplicate = can_duplicate || sink.target.cluster().is_some();
-        Ok(Self { place, topic, partitions, ends, to, can_duplicate, guards: ResetGuards::default() })
+        Ok(Self {
+            place,
+            topic,
+            partition_count: count,
+            partitions,
+            ends,
+            to,
+            can_duplicate,
+            guards: ResetGuards::default(),
+        })
     }
 
     /// Decides what happens to each partition that a sink moves beyond its new offset before the store locks
@@ -318,6 +333,7 @@ impl PlannedReset {
         let mut moves = match to {
             Some(ResetTarget::One { partition, expect, to }) => {
                 let count = store.recorded(std::slice::from_ref(&self.topic.name)).await?.pop().flatten();
+                let count = self.guards.count_to_record(count).or(count);
                 let row = rows.into_iter().find(|row| row.place.partition == *partition);
                 let row = row.map(|row| LockedRow { offset: row.offset, state: row.state });
                 let place = TopicPartition::new(self.topic.name.clone(), *partition);

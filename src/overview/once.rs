@@ -157,14 +157,10 @@ async fn read_store(
     names.extend(topics.names().iter().cloned());
     names.extend(topics.patterns().iter().map(|pattern| Arc::clone(pattern.text())));
     let names = Vec::from_iter(names);
-    // A sink that writes to Kafka does not record how many partitions it has claimed.
-    let counts = match sink.target.cluster() {
-        Some(_) => Vec::new(),
-        None => store.recorded(&names).await.unwrap_or_else(|failure| {
-            tracing::warn!("deleted offset rows cannot be detected: {failure}");
-            Vec::new()
-        }),
-    };
+    let counts = store.recorded(&names).await.unwrap_or_else(|failure| {
+        tracing::warn!("deleted offset rows cannot be detected: {failure}");
+        Vec::new()
+    });
     let recorded = names.iter().zip(counts).filter_map(|(name, count)| Some((name.to_string(), count?)));
 
     let identities = store.group_identities().await.map_err(|failure| sink_error(sink, failure))?;

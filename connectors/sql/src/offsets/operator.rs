@@ -149,7 +149,12 @@ pub(super) async fn reset_within<S: SqlStore>(
     let topic = &*reset.topic.name;
     let mut moves = match reset.to {
         ResetTarget::One { partition, expect, to } => {
-            let count = update_topic_id(store, transaction, reset.topic).await?;
+            let mut count = update_topic_id(store, transaction, reset.topic).await?;
+            if let Some(first_count) = guards.count_to_record(count) {
+                replace_topic(store, transaction, reset.topic, first_count, "unknown").await?;
+                count = Some(first_count);
+            }
+
             let place = TopicPartition::new(reset.topic.name.clone(), partition);
             let row = lock(store, transaction, &place).await?;
             vec![reset_one(store.group(), &place, expect, to, count, row.as_ref())?]

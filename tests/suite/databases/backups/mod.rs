@@ -2,6 +2,7 @@
 //! from the page.
 
 mod dumps;
+mod first_position;
 mod identity_columns;
 mod schema_tools;
 mod separate_schema;

@@ -49,3 +49,20 @@ async fn after_a_rebuild_only_the_group_that_wrote_last_may_start() {
     pipeline.group = old;
     pipeline.expect("check", false, &["also writes topic"]).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_partition_waits_for_its_position_once_another_has_one() {
+    let pipeline = RedisPipeline::new("redis_position", "").await;
+    let reset = |partition| format!("reset views {}/{partition} --to 3 --reason lost", pipeline.topic);
+    pipeline.produce("home", 0..10).await;
+
+    pipeline.expect(&reset(1), true, &[]).await;
+    pipeline.expect("status", true, &["/0 --to OFFSET"]).await;
+    pipeline.expect("check", true, &["are not read until they have one: 0. "]).await;
+    pipeline.expect("run --until-end", false, &["/0 stopped"]).await;
+    assert_eq!(pipeline.views("home"), 2);
+
+    pipeline.expect(&reset(0), true, &[]).await;
+    pipeline.expect("run --until-end", true, &[]).await;
+    assert_eq!(pipeline.views("home"), 4);
+}

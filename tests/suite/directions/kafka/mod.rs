@@ -7,6 +7,7 @@ mod client_replaced;
 mod delayed_end;
 mod example;
 mod faults;
+mod first_position;
 mod flow;
 mod loops;
 mod manual_writer;

@@ -20,17 +20,32 @@ pub enum ResetGuard {
 
 /// The guards of one topic by partition number. A partition without a guard may move back from any offset.
 #[derive(Clone, Debug, Default)]
-pub struct ResetGuards(BTreeMap<i32, ResetGuard>);
+pub struct ResetGuards {
+    by_partition: BTreeMap<i32, ResetGuard>,
+    /// The number of partitions that the topic has in Kafka, if the command has supplied it.
+    partition_count: Option<i32>,
+}
 
 impl FromIterator<(i32, ResetGuard)> for ResetGuards {
     fn from_iter<I: IntoIterator<Item = (i32, ResetGuard)>>(guards: I) -> Self {
-        Self(BTreeMap::from_iter(guards))
+        Self { by_partition: BTreeMap::from_iter(guards), partition_count: None }
     }
 }
 
 impl ResetGuards {
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.by_partition.is_empty()
+    }
+
+    /// Lets the reset of one partition be the first to give its topic a stored offset.
+    pub fn set_partition_count(&mut self, count: i32) {
+        self.partition_count = Some(count);
+    }
+
+    /// Returns the partition count that the reset of one partition must record, if no partition of its topic is
+    /// `recorded` yet. The others then have a missing row, so they stop instead of following a start policy.
+    pub fn count_to_record(&self, recorded: Option<i32>) -> Option<i32> {
+        self.partition_count.filter(|_| recorded.is_none_or(|count| count == 0))
     }
 
     /// Corrects the moves that a store has decided from its locked offsets.
@@ -41,7 +56,7 @@ impl ResetGuards {
         for moved in moves {
             let (Some(old), Some(new)) = (moved.old, moved.new) else { continue };
 
-            match self.0.get(&moved.place.partition).filter(|_| new < old) {
+            match self.by_partition.get(&moved.place.partition).filter(|_| new < old) {
                 Some(ResetGuard::NeverLower) => moved.new = moved.old,
                 Some(ResetGuard::LowerOnlyFrom(judged)) if *judged != moved.old => {
                     return Err(CommandError::Refused(format!(

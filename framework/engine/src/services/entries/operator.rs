@@ -99,6 +99,9 @@ impl GroupEntries {
 
             let mut moves = match reset.to {
                 ResetTarget::One { partition, expect, to } => {
+                    let count = guards.count_to_record(count).or(count);
+                    topic.partitions = count.unwrap_or_default();
+
                     let place = TopicPartition::new(reset.topic.name.clone(), partition);
                     let row = change.read_partition(&place).await?.map(|entry| entry.for_command());
                     vec![operator_rules::reset_one(&self.group, &place, expect, to, count, row.as_ref())?]
