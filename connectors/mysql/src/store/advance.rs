@@ -32,7 +32,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
             None => rows.update(&OffsetRows::moved(steps), &rows.owned(topic, steps)),
         })
     }));
-    let replies = tx.run(&updates).await.all().map_err(|error| Failure::from(error).context("advance"))?;
+    let replies = tx.run(&updates).await.all()?;
     let matched: u64 = replies.iter().map(|reply| reply.matched).sum();
     if matched == steps.len() as u64 {
         return Ok(vec![true; steps.len()]);

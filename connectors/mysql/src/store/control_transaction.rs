@@ -23,8 +23,7 @@ pub struct ControlTransaction {
 
 impl ControlTransaction {
     pub(super) async fn begin(mut session: Session, names: Arc<OwnTableNames>) -> Result<Self, Failure> {
-        let begun = session.begin("START TRANSACTION").await;
-        begun.map_err(|error| Failure::from(error).context("begin"))?;
+        session.begin("START TRANSACTION").await?;
         Ok(Self { session, names, has_custom_timeout: false })
     }
 
@@ -38,8 +37,7 @@ impl ControlTransaction {
         let text = format!(
             "SET SESSION innodb_lock_wait_timeout = {seconds}, lock_wait_timeout = {seconds}; START TRANSACTION"
         );
-        let begun = session.begin(&text).await;
-        begun.map_err(|error| Failure::from(error).context("begin"))?;
+        session.begin(&text).await?;
         Ok(Self { session, names, has_custom_timeout: true })
     }
 

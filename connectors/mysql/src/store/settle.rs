@@ -26,7 +26,7 @@ const FROZEN_AFTER: Duration = Duration::from_secs(5);
 /// calls it again.
 pub(super) async fn settle(store: &Mysql, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
     for id in store.unanswered_of(steps) {
-        frozen_sessions::end_session(store, &id).await.map_err(|failure| failure.context("settle"))?;
+        frozen_sessions::end_session(store, &id).await?;
     }
     let mut control = store.begin_control().await?;
     let results = match fence_and_read(&mut control, store, steps, token).await {
@@ -37,7 +37,7 @@ pub(super) async fn settle(store: &Mysql, steps: &[Step], token: Uuid) -> Result
                 let places: Vec<TopicPartition> = steps.iter().map(|step| step.place.clone()).collect();
                 frozen_sessions::terminate_frozen(store, &places, FROZEN_AFTER).await;
             }
-            return Err(failure.context("settle"));
+            return Err(failure);
         }
     };
     control.commit().await?.close().await;

@@ -148,11 +148,11 @@ pub(super) async fn begin(
         text = format!("{settings}; {text}; {}", Counters::query());
     }
 
-    let rows = session.begin(&text).await.map_err(begin_failed)?;
+    let rows = session.begin(&text).await?;
 
     let mut tx = Tx::new(session, names);
     if statements == Statements::Foreign {
-        tx.sql.counters_at_start = Some(Counters::read(&rows).map_err(begin_failed)?);
+        tx.sql.counters_at_start = Some(Counters::read(&rows)?);
         tx.protection = Protection::Marks;
     }
     Ok(tx)
@@ -172,12 +172,8 @@ pub(super) async fn begin_snapshot(mut session: Session, names: Arc<OwnTableName
          sort_buffer_size = {SORT_BUFFER_BYTES}, max_sort_length = {SORTED_BYTES_PER_VALUE}; \
          SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION WITH CONSISTENT SNAPSHOT"
     );
-    session.begin(&text).await.map_err(begin_failed)?;
+    session.begin(&text).await?;
     Ok(Tx::new(session, names))
-}
-
-fn begin_failed(error: sqlx::Error) -> Failure {
-    Failure::from(error).context("begin")
 }
 
 /// Fails after an unrecovered error or a result that was left unread. With foreign statements, it also fails
@@ -227,7 +223,7 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
                 ..Failure::from(error).context(ENDED)
             }))
         }
-        Err(error) => Err(commit_failure(Failure::from(error).context("commit"))),
+        Err(error) => Err(commit_failure(Failure::from(error))),
     }
 }
 

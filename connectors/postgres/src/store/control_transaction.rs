@@ -67,5 +67,5 @@ pub(super) fn begin_failed(error: sqlx::Error) -> Failure {
     if failure.sql_state.as_deref() == Some("0A000") {
         failure.class = Class::WrongServer;
     }
-    failure.context("begin")
+    failure
 }

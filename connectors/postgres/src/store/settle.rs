@@ -55,8 +55,7 @@ async fn fence_and_read(
         .bind(&places.topics)
         .bind(&places.partitions)
         .fetch_all(control.sql())
-        .await
-        .map_err(|error| Failure::from(error).context("settle"))?;
+        .await?;
     let found = by_partition(&rows, |row| {
         let fence = Fence { epoch: row.try_get(2)?, token: row.try_get(3)? };
         let offset: i64 = row.try_get(4)?;
@@ -82,8 +81,7 @@ async fn fence_and_read(
         .bind(steps.iter().map(|step| step.fence.token).collect::<Vec<_>>())
         .bind(token)
         .execute(control.sql())
-        .await
-        .map_err(|error| Failure::from(error).context("settle"))?;
+        .await?;
 
     Ok(steps.iter().map(|step| claim_rules::settled(step, token, found.get(&step.place))).collect())
 }

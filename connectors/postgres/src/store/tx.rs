@@ -221,8 +221,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
         .bind(steps.iter().map(|step| step.end.leader_epoch).collect::<Vec<_>>())
         .bind(steps.iter().map(|step| step.end.timestamp.and_then(storable)).collect::<Vec<_>>())
         .fetch_all(tx.sql())
-        .await
-        .map_err(|error| Failure::from(error).context("advance"))?;
+        .await?;
 
     // This statement is ours and has succeeded, so it does not make the guard necessary.
     tx.needs_guard = needed_guard_before;
@@ -270,7 +269,7 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
 
     tx.guard.allow_commit(&mut tx.session).await.map_err(CommitFailure::RolledBack)?;
     if let Err(error) = tx.session.clear_statements().await {
-        return Err(CommitFailure::RolledBack(Failure::from(error).context("commit")));
+        return Err(CommitFailure::RolledBack(Failure::from(error)));
     }
 
     match SqlxTransactionManager::commit(tx.sql()).await {
@@ -281,7 +280,6 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
 
 /// Decides what a failed COMMIT says about its transaction.
 pub(super) fn commit_failure(failure: Failure) -> CommitFailure {
-    let failure = failure.context("commit");
     let rolled_back = failure.sql_state.as_deref().is_some_and(is_rollback);
     if rolled_back && failure.session_alive {
         CommitFailure::RolledBack(failure)

@@ -19,7 +19,7 @@ use super::{NOW, Sqlite, is_busy};
 /// See [`oncesink_engine::store::Store::settle`]. It waits for the old connection up to the lock timeout,
 /// after which the framework calls it again.
 pub(super) async fn settle(store: &Sqlite, steps: &[Step], token: Uuid) -> Result<Vec<Settled>, Failure> {
-    let mut control = store.begin_control().await.map_err(|failure| failure.context("settle"))?;
+    let mut control = store.begin_control().await?;
     let names = control.names();
 
     let find = format!(
@@ -33,8 +33,7 @@ pub(super) async fn settle(store: &Sqlite, steps: &[Step], token: Uuid) -> Resul
         .bind(store.group())
         .bind(places(steps.iter().map(|step| &step.place)))
         .fetch_all(control.sql())
-        .await
-        .map_err(|error| Failure::from(error).context("settle"))?;
+        .await?;
     let found = by_partition(&rows, |row| {
         let fence = Fence { epoch: row.try_get(2)?, token: token_of(row, 3)? };
         let offset: i64 = row.try_get(4)?;
@@ -61,8 +60,7 @@ pub(super) async fn settle(store: &Sqlite, steps: &[Step], token: Uuid) -> Resul
         .bind(fences)
         .bind(token.to_string())
         .execute(control.sql())
-        .await
-        .map_err(|error| Failure::from(error).context("settle"))?;
+        .await?;
 
     control.commit().await?.close().await;
     Ok(steps.iter().map(|step| claim_rules::settled(step, token, found.get(&step.place))).collect())

@@ -145,7 +145,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
 
     let moved =
         sqlx::query(&statement).bind(group).bind(wanted).fetch_all(tx.sql()).await.map_err(|error| {
-            let mut failure = Failure::from(error).context("advance");
+            let mut failure = Failure::from(error);
             // We have held the write lock since BEGIN, so whatever still blocks us affects all partitions.
             if is_busy(&failure) {
                 failure.class = Class::SickObject;
@@ -169,12 +169,12 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
     let mut locked = LockedConnection::lock(tx.sql()).await?;
     if released.is_err() || !locked.in_transaction() {
         return Err(Failure::fatal(
-            "guard: the connector ended the transaction by itself (COMMIT or ROLLBACK), or swallowed an error by which SQLite rolled it back",
+            "the connector ended the transaction by itself (COMMIT or ROLLBACK), or swallowed an error by which SQLite rolled it back",
         ));
     }
     if locked.violates_foreign_keys()? {
         let mut failure =
-            Failure::new(Class::BadRecord, "guard: foreign key without its row, deferred until COMMIT");
+            Failure::new(Class::BadRecord, "a deferred foreign key refers to a row that does not exist");
         failure.sql_state = Some("SQLITE_CONSTRAINT_FOREIGNKEY".to_owned());
         failure.data = Some(Box::new(DataError { reason: Reason::ForeignKey, table: None, column: None }));
         failure.session_alive = true;
@@ -195,7 +195,7 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
     match answer {
         Ok(()) => Ok(tx.session),
         Err(error) => {
-            let failure = Failure::from(error).context("commit");
+            let failure = Failure::from(error);
             Err(if roll_back_if_open(&mut tx).await {
                 CommitFailure::RolledBack(failure)
             } else {

@@ -58,7 +58,7 @@ pub(super) async fn wait(queue: &WriteQueue, timeout: Option<Duration>) -> Resul
 
 /// Returns the failure that SQLite itself would report for a locked file.
 fn busy() -> Failure {
-    let mut failure = Failure::new(Class::Transient, "begin: database is locked");
+    let mut failure = Failure::new(Class::Transient, "database is locked");
     failure.sql_state = Some("SQLITE_BUSY".to_owned());
     failure
 }
@@ -73,7 +73,7 @@ pub(super) async fn begin(
     loop {
         let answer = SqlxTransactionManager::begin(connection, Some(begin.to_owned().into())).await;
         let Err(error) = answer else { return Ok(()) };
-        let failure = Failure::from(error).context("begin");
+        let failure = Failure::from(error);
         if !is_busy(&failure) || began.elapsed() >= timeout {
             return Err(failure);
         }

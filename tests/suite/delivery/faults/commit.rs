@@ -242,10 +242,11 @@ async fn change_row_while_in_doubt(name: &str, sql: &str, verdict: &str) {
     proxy.release();
     pipeline.wait_for_all_rows().await;
 
-    let line = process.wait_for_line(|line| line.text.contains("settled: "), TIMEOUT).await;
+    let line = process.wait_for_line(|line| line.text.contains("unanswered commit: "), TIMEOUT).await;
     // If the sink polls the row first, it claims the partition again, and that claim may fence the
     // resolution.
-    let overtaken = line.text.contains("settled: fenced") && process.text().contains("changed from outside");
+    let overtaken =
+        line.text.contains("unanswered commit: fenced") && process.text().contains("changed from outside");
     let verdict = if overtaken { "fenced" } else { verdict };
     let settled =
         metric::sum(&address, "oncesink_in_doubt_total", &[&format!("settled=\"{verdict}\"")]).await;

@@ -81,13 +81,11 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.connection = None;
         let (store, call_max) = (Arc::clone(&self.store), self.settings.call_max);
         self.settle_task = Some(self.runtime.spawn(async move {
-            match tokio::time::timeout(call_max, store.settle(&steps, token)).await {
+            let answer = match tokio::time::timeout(call_max, store.settle(&steps, token)).await {
                 Ok(answer) => answer,
-                Err(_) => Err(Failure::new(
-                    Class::Timeout,
-                    "checking the result of a commit: the database did not answer in time",
-                )),
-            }
+                Err(_) => Err(Failure::new(Class::Timeout, "the database did not answer in time")),
+            };
+            answer.map_err(|failure| failure.context("checking the result of a commit"))
         }));
     }
 

@@ -140,7 +140,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Counts a commit that was in doubt, now that its outcome is known.
     pub(super) fn count_settled(&mut self, verdict: SettleOutcome) {
         emit::settled(&self.settings.group, verdict.label());
-        tracing::info!("settled: {}", verdict.label().replace('_', " "));
+        tracing::info!("result of the unanswered commit: {}", verdict.label().replace('_', " "));
         if let Some(InDoubtBatch { batch, topic_counts }) = self.in_doubt_batch.take()
             && verdict == SettleOutcome::Applied
         {
