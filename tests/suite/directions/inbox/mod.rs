@@ -154,6 +154,22 @@ async fn duplicate_at_the_same_offset_of_a_recreated_topic_is_dropped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn reload_warns_about_a_topic_that_was_recreated_while_its_offsets_were_0() {
+    let pipeline = pipeline::<Sqlite>("rewound", KEYLESS_COLUMNS, "").await;
+    assert_eq!(rows_after(&pipeline, [event(0, 1, 1)]).await, "1=1");
+    run_command(&pipeline, "reset @ --to earliest --write-again --reason again", 0).await;
+
+    pipeline.kafka.delete_topic(&pipeline.topic).await;
+    pipeline.kafka.create_topic(&pipeline.topic, 2, &[]).await;
+    run_command(&pipeline, "reset @ --to earliest --reason anew", 0).await;
+    assert_eq!(rows_after(&pipeline, [event(0, 1, 2)]).await, "1=1");
+
+    pipeline.schema.execute(&format!("DELETE FROM \"{}\"", pipeline.topic)).await;
+    assert_command_output(&pipeline, "reset @ --to earliest --reason reload", 0, "forget-ids").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn reload_of_a_topic_that_has_never_moved_keeps_the_ids_of_other_topics() {
     let mut pipeline = pipeline::<Sqlite>("reload", KEYLESS_COLUMNS, "").await;
     let payments = pipeline.kafka.topic("payments", 1).await;

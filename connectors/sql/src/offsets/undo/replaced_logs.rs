@@ -11,7 +11,8 @@ use crate::offsets::history::{self, PartitionHistory};
 use crate::offsets::{Session, SqlStore};
 
 /// Writes an event for each partition that a reset moves to a recreated topic, to another cluster or past a
-/// truncation. The reset overwrites the only other evidence of this.
+/// truncation. The reset overwrites the only other evidence of this. A partition at offset 0 counts too,
+/// because it may have been read before an earlier reset.
 pub(in crate::offsets) async fn record_replaced_logs<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
@@ -22,7 +23,7 @@ pub(in crate::offsets) async fn record_replaced_logs<S: SqlStore>(
     let mut replaced = Vec::new();
     for moved in moves {
         let from = histories.get(&moved.place).and_then(|history| replaced_from(history, reset));
-        if from.is_some() && moved.new.max(moved.old) > from {
+        if from.is_some() {
             replaced.push(OffsetMove { new: from, ..moved.clone() });
         }
     }
