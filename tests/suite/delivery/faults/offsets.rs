@@ -13,7 +13,7 @@ async fn assert_recovers<P: TestDatabaseServer>(
     pipeline: &mut TestPipeline<P>,
     fault_sql: &str,
     fix_sql: &str,
-) {
+) -> String {
     pipeline.produce(100).await;
     let process = pipeline.run();
     let address = metric::address(&process).await;
@@ -32,6 +32,7 @@ async fn assert_recovers<P: TestDatabaseServer>(
 
     process.terminate();
     assert_eq!(process.wait_exit(TIMEOUT).await, 0);
+    process.text()
 }
 
 async fn sink_waits_for_a_missing_offsets_table<P: TestDatabaseServer>() {
@@ -51,7 +52,8 @@ async fn error_from_offsets_table_blames_no_record() {
     let fault_sql = "CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$
                 BEGIN RAISE EXCEPTION 'hands off'; END $$;
                 CREATE TRIGGER refuse BEFORE UPDATE ON kafka_offsets FOR EACH ROW EXECUTE FUNCTION refuse()";
-    assert_recovers(&mut pipeline, fault_sql, "DROP TRIGGER refuse ON kafka_offsets").await;
+    let log = assert_recovers(&mut pipeline, fault_sql, "DROP TRIGGER refuse ON kafka_offsets").await;
+    assert!(log.contains("storing the offsets: ") && !log.contains("advance:"), "{log}");
 }
 
 /// A rejected login is fatal at startup, but a running sink retries it.

@@ -23,6 +23,10 @@ use crate::model::sink::Sink;
 use crate::model::store::{Store, begin_for};
 use crate::runtime::writer::attempt::WriteAttempt;
 
+/// What errors call the phases `advance` and `guard`.
+const STORING_OFFSETS: &str = "storing the offsets";
+const CHECKING_TRANSACTION: &str = "checking the transaction";
+
 /// How long a rollback may take before its session is ended instead.
 const ROLLBACK_MAX: Duration = Duration::from_secs(1);
 /// How long it may take to end an abandoned session from another connection.
@@ -237,7 +241,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     async fn advance_offsets(&self, tx: &mut S::Tx, took: &mut PhaseDurations) -> Result<(), Abort> {
         let began = Instant::now();
         let advancing = self.store.advance(tx, &self.steps);
-        let result = self.call("advance", advancing).await.map_err(Abort::AbandonSession)?;
+        let result = self.call(STORING_OFFSETS, advancing).await.map_err(Abort::AbandonSession)?;
         took.advance = began.elapsed();
 
         let matched = match result {
@@ -258,9 +262,9 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             // trigger or check.
             Class::BadRecord => {
                 let failure = Failure { class: Class::SickObject, ..failure };
-                TransactionOutcome::RolledBack(failure.context("advance"))
+                TransactionOutcome::RolledBack(failure.context(STORING_OFFSETS))
             }
-            _ => TransactionOutcome::RolledBack(failure.context("advance")),
+            _ => TransactionOutcome::RolledBack(failure.context(STORING_OFFSETS)),
         }
     }
 
@@ -274,7 +278,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             Err(TransactionOutcome::Withdrawn) => TransactionOutcome::Withdrawn,
             _ => TransactionOutcome::RolledBack(Failure {
                 class: Class::Transient,
-                ..failure.context("advance")
+                ..failure.context(STORING_OFFSETS)
             }),
         }
     }
@@ -372,7 +376,8 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// Lets the store check that the connector has left the transaction intact.
     async fn run_guard(&self, tx: &mut S::Tx, took: &mut PhaseDurations) -> Result<(), Abort> {
         let began = Instant::now();
-        let result = self.call("guard", self.store.guard(tx)).await.map_err(Abort::AbandonSession)?;
+        let result =
+            self.call(CHECKING_TRANSACTION, self.store.guard(tx)).await.map_err(Abort::AbandonSession)?;
         took.guard = began.elapsed();
         let Err(mut failure) = result else { return Ok(()) };
 
@@ -385,7 +390,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             failure = failure.with_source(FailureCause::UnsafeToRestart);
         }
         Err(Abort::RollBackAndClose(TransactionOutcome::RolledBack(
-            self.redact_and_add_phase("guard", failure),
+            self.redact_and_add_phase(CHECKING_TRANSACTION, failure),
         )))
     }
 
