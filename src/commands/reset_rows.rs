@@ -143,7 +143,7 @@ impl<'p> PlannedDeletion<'p> {
         let reason = if sink.dedupe.is_some() {
             "the sink has the option dedupe, so it would drop the records as duplicates when it reads them again"
         } else if stored.any(|row| row.sink.as_deref().is_some_and(|target| *target != *topic.target)) {
-            "the stored offsets belong to another sink or table. After a rename, first run reset with --to stored"
+            "the stored offsets belong to another sink or table, which the command check explains"
         } else {
             return Ok(Self { deleter, sink, traced });
         };

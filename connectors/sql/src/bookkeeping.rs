@@ -238,7 +238,7 @@ pub fn lost_identity_warning(column: &str, repair: &str) -> String {
 
 /// Returns the error for a renamed table that an earlier adoption left.
 pub fn renamed_table_exists(place: &str) -> Failure {
-    Failure::fatal(format!("{place} exists already, left by an earlier adoption; rename or drop it"))
+    Failure::fatal(format!("{place} exists already, left by an earlier adoption; rename it"))
 }
 
 /// Checks that a consumer group name fits into oncesink's tables.
