@@ -1,5 +1,6 @@
 //! Runs each command that a message suggests, unchanged, and counts the resulting rows.
 
+use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::{Launch, Line, Process};
 use oncesink_test_support::{eventually, eventually_within};
@@ -246,6 +247,22 @@ async fn suggested_command_continues_after_a_rename_on_sqlite() {
     eventually(TIMEOUT, clean).await;
     process.terminate();
     assert_eq!(process.wait_exit(TIMEOUT).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn manual_warns_that_the_reset_for_moving_the_producers_must_not_be_repeated() {
+    let page = Page::read("docs/operations/moving.md").text;
+    let (_, section) = page.split_once("### Moving the producers").expect("the heading");
+    let reset = section.lines().find_map(|line| line.strip_prefix("$ ")).expect("a command");
+    assert!(section.contains("Run this command only once"));
+
+    let pipeline = MockPipeline::<Sqlite>::new("producers", 5).await;
+    for expected_rows in [5, 10] {
+        run_in_shell(&pipeline.config(), &reset.replace("shop", "s")).await.assert_success();
+        pipeline.cli("run --until-end").await.assert_success();
+        assert_eq!(pipeline.schema.file.count("orders").await, expected_rows);
+    }
 }
 
 /// The partitions stop at a bad record, for a missing offset row, and for expired records.
