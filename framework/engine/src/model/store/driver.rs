@@ -52,7 +52,7 @@ impl Failure {
             }
             // The Postgres driver has sent nothing. A smaller batch may fit, so the writer must search for it.
             sqlx::Error::Protocol(message) if message.contains(TOO_MANY_PARAMETERS) => {
-                let message = "a statement has more than the 65,535 parameters that Postgres allows";
+                let message = "a statement has more than the 65,535 parameters that the database allows";
                 let failure = Self { session_alive: true, ..Self::new(Class::SickObject, message) };
                 failure.suspecting(SuspectedCause::Unexplained, "too_many_parameters", None)
             }
