@@ -42,7 +42,7 @@ async fn the_configuration_sees_the_original_value_of_ssl_cert_file() {
     assert_eq!(code, 0, "{lines:#?}");
 }
 
-mod reports {
+mod system_bundle {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread")]

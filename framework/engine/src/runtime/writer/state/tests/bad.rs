@@ -351,7 +351,7 @@ fn error_is_not_blamed_on_others_after_a_partition_is_released() {
 }
 
 /// Cases in which a wrong mapping would make every record of a topic a dead letter.
-mod reports {
+mod floods {
     use super::*;
     use crate::model::settings::BadRecordsMax;
 
