@@ -185,10 +185,9 @@ fn check_arguments(
             sink.topics.join(" ")
         )));
     }
-    if let (None, Some(group)) = (reset.to, &sink.start_group) {
+    if reset.to.is_none() && (sink.start_group.is_some() || sink.requires_offsets()) {
         return Err(CliError::configuration(format!(
-            "{}: start = \"group:{group}\" applies only to the first start. Specify the new position \
-             with --to",
+            "{}: the option start names no position to return to. Specify the new position with --to",
             sink.name
         )));
     }
@@ -559,7 +558,8 @@ pub(super) async fn holds_rows(
     })
 }
 
-/// Returns the text `SINK: TARGET`, which a claim compares with the stored one.
+/// Returns the text `SINK: TARGET`, which a claim compares with the stored one. It is empty if neither a
+/// connector nor a stored offset names the target, and the next claim then fills it in.
 pub(super) async fn identity(
     context: &CommandContext,
     sink: &SinkSection,
@@ -578,8 +578,9 @@ async fn inspect_target(
         context.registry.connector(sink)?.inspect(sink, &[topic.into()], &operator_name()).await.map_err(
             |error| CliError::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown())),
         )?;
-    let target = inspected.targets.into_iter().next().map(|(_, target)| target);
-    Ok((StoredSinkName::new(&sink.name, &target.unwrap_or_default()).to_string(), inspected.can_duplicate))
+    let identity =
+        inspected.targets.first().map(|(_, target)| StoredSinkName::new(&sink.name, target).to_string());
+    Ok((identity.unwrap_or_default(), inspected.can_duplicate))
 }
 
 /// Returns the start policy that is stored with the topic's partition count. If `--to` is not a policy, the

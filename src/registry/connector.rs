@@ -290,7 +290,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
     }
 }
 
-/// Returns the stored target of each topic, for a sink whose connector is in another program.
+/// Returns the stored target of each topic that has one, for a sink whose connector is in another program.
 async fn stored_targets<S: OperableStore>(
     store: &S,
     sink: &SinkSection,
@@ -299,15 +299,10 @@ async fn stored_targets<S: OperableStore>(
     let rows = store.status(&sink.group).await.map_err(|error| Failure::fatal(error.to_string()))?;
     let target = |topic: &Arc<str>| {
         let mut of_topic = rows.iter().filter(|row| row.place.topic == *topic);
-        match of_topic.find_map(|row| StoredSinkName::parse(row.sink.as_deref()?)) {
-            Some(stored) => Ok((Arc::clone(topic), stored.target.to_owned())),
-            None => Err(Failure::configuration(format!(
-                "topic {topic} has no stored offset, and this program has no connector of the configured kind. \
-                 Check target.kind, or run the program that contains the connector"
-            ))),
-        }
+        let stored = of_topic.find_map(|row| StoredSinkName::parse(row.sink.as_deref()?))?;
+        Some((Arc::clone(topic), stored.target.to_owned()))
     };
-    topics.iter().map(target).collect()
+    Ok(topics.iter().filter_map(target).collect())
 }
 
 /// Observes a store that knows only the offsets of its own consumer group.

@@ -393,7 +393,7 @@ async fn update_row_identity<S: SqlStore>(
         (&*topic.name).into(),
         QueryParameter::filled(cluster_id),
         QueryParameter::filled(&topic.id),
-        (&*topic.target).into(),
+        QueryParameter::filled(&topic.target),
         Uuid::new_v4().into(),
     ];
     transaction.execute(&statement, &values).await
@@ -439,7 +439,7 @@ async fn move_rows<S: SqlStore>(
             (&*reset.topic.name).into(),
             QueryParameter::filled(reset.cluster_id),
             QueryParameter::filled(&reset.topic.id),
-            (&*reset.topic.target).into(),
+            QueryParameter::filled(&reset.topic.target),
             Uuid::new_v4().into(),
         ];
         transaction.execute(&statement, &values).await?;

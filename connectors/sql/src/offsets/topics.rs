@@ -181,7 +181,7 @@ pub(super) async fn insert_rows<S: SqlStore>(
             (&*topic.name).into(),
             QueryParameter::filled(cluster_id),
             QueryParameter::filled(&topic.id),
-            (&*topic.target).into(),
+            QueryParameter::filled(&topic.target),
             QueryParameter::Text(reason),
         ];
         let state = if reason.is_some() { "'paused', @now@" } else { "NULL, NULL" };

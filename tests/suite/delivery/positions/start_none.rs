@@ -29,6 +29,7 @@ async fn a_sink_without_offsets_waits_for_a_reset<P: TestDatabase>() {
 
     pipeline.cli("check").await.assert_failure(3, REASON);
     pipeline.cli("run --until-end").await.assert_failure(3, "backups.md#recovering-lost-offsets");
+    pipeline.cli("reset ledger @ --reason first").await.assert_failure(2, "--to");
     let status = pipeline.cli("status").await.out;
     assert!(status.contains("stopped") && status.contains(REASON), "{status}");
 

@@ -93,7 +93,7 @@ impl PartitionEntry {
     /// Stores the cluster, topic and target that the offset belongs to. An unknown cluster id is ignored.
     pub(super) fn set_identity(&mut self, cluster_id: &str, topic: &TopicIdentity) {
         self.cluster_id = unless_empty(cluster_id);
-        (self.topic_id, self.sink) = (unless_empty(&topic.id), Some(topic.target.to_string()));
+        (self.topic_id, self.sink) = (unless_empty(&topic.id), unless_empty(&topic.target));
     }
 
     /// Returns whether a transaction may take this step.
