@@ -12,6 +12,7 @@ mod handlers;
 mod host;
 mod identity;
 mod kit;
+mod lost_offsets;
 mod nested;
 mod rejections;
 mod retry_limit;
