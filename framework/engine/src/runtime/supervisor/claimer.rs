@@ -325,7 +325,8 @@ impl<S: Store> Claimer<S> {
         self.with_timeout("recording the patterns", patterns).await?;
 
         let rows: Vec<Wanted> = identified.iter().map(|request| request.want.clone()).collect();
-        let answers = self.with_timeout("claim", self.store.claim(&self.identity, &rows)).await?;
+        let answers =
+            self.with_timeout("updating the offset rows", self.store.claim(&self.identity, &rows)).await?;
 
         let mut claimed = Vec::new();
         for (IdentifiedRequest { want, claim }, answer) in identified.into_iter().zip(answers) {
@@ -371,7 +372,7 @@ impl<S: Store> Claimer<S> {
             }
 
             let waiting = self.store.claim_waiting(&self.identity, &want, is_owner_frozen);
-            let answer = self.with_timeout("claim", waiting).await;
+            let answer = self.with_timeout("updating the offset rows", waiting).await;
             drop(permit);
 
             match answer {
