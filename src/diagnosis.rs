@@ -46,7 +46,7 @@ pub(crate) struct PartitionFacts<'f> {
     pub(crate) start: Option<i64>,
     /// Whether `start = "none"` keeps it from starting.
     pub(crate) needs_position: bool,
-    /// Whether the partition once had the row that it lacks now.
+    /// Whether the partition lacks its row, although the record of its topic includes it.
     pub(crate) is_row_deleted: bool,
     /// Whether no partition of the topic has a row, as after a move to a copy with another name.
     pub(crate) is_topic_without_rows: bool,
@@ -293,11 +293,18 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
 
     let pause = facts.pauses.and_then(|pauses| pauses.reason(&PauseScope::Partition(facts.place.clone())));
     if facts.is_row_deleted {
-        let reason = "its row was deleted from the offsets table, or moved to a copy of the topic. The rows \
-                      that it wrote are still in the target table";
+        let reason = format!(
+            "it has no stored offset. Either its row was deleted or moved to a copy of the topic, or only other \
+             partitions have been given a position. See {RECOVERING_OFFSETS}"
+        );
         let options = format!("--to OFFSET {REASON}");
-        let advice = facts.advice("To continue after them", "reset", facts.place, &options);
-        diagnosis.set(PartitionState::Stopped, Some(reason), Some(advice));
+        let advice = facts.advice(
+            "To continue after the last record that was written",
+            "reset",
+            facts.place,
+            &options,
+        );
+        diagnosis.set(PartitionState::Stopped, Some(&reason), Some(advice));
 
         if facts.is_topic_without_rows {
             let start = copies::start_command(facts.sink.unwrap_or("SINK"), &facts.place.topic);

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::SinkSection;
+use oncesink::internal::command_hints::RECOVERING_OFFSETS;
 use oncesink::internal::config::warnings_about_copies;
 use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::{Failure, StartupCheckReport, command_hints};
@@ -174,7 +175,7 @@ async fn partitions_without_offsets(
             command_hints::command(format!("reset {} {first} --to OFFSET --reason \"...\"", sink.name));
         let message = format!(
             "these partitions have no stored offset, and are not read until they have one: {numbers}. See \
-             docs/operations/backups.md#recovering-lost-offsets. To set the first, run: {reset}"
+             {RECOVERING_OFFSETS}. To set the first, run: {reset}"
         );
         findings.push(CheckFinding::warning("topic", &**topic, message));
     }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use oncesink::config::SinkSection;
+use oncesink::internal::command_hints::RECOVERING_OFFSETS;
 use oncesink::internal::kafka::{Monitor, PartitionBounds};
 use oncesink::internal::store::controls::EventFilter;
 use oncesink::internal::store::copies::{self, is_mirrored_name};
@@ -129,7 +130,7 @@ pub(super) async fn describe_other_cluster(
     })?;
     Some(format!(
         "topic {topic}: its stored offsets were moved to a copy, or were deleted. If they were lost, see \
-         docs/operations/backups.md#recovering-lost-offsets. {}",
+         {RECOVERING_OFFSETS}. {}",
         copies::advice_without_offsets(&sink.name, topic)
     ))
 }

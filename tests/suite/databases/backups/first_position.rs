@@ -40,8 +40,11 @@ async fn other_partitions_wait_for_their_own_position<P: TestDatabase>() {
     }
 
     // No other command gives them a position.
-    pipeline.cli("resume ledger @/0").await.assert_failure(1, "has no stored offset");
-    pipeline.cli("skip ledger @/0 --expect 0 --reason test").await.assert_failure(1, "has no stored offset");
+    pipeline.cli("resume ledger @/0").await.assert_failure(1, "only a reset gives it a position");
+    pipeline
+        .cli("skip ledger @/0 --expect 0 --reason test")
+        .await
+        .assert_failure(1, "only a reset gives it a position");
     for command in ["pause ledger --reason test", "resume ledger", "reset ledger @ --to stored --reason test"]
     {
         pipeline.cli(command).await.assert_success();

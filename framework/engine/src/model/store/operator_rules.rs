@@ -274,7 +274,8 @@ pub fn standing(
     found.ok_or_else(|| {
         CommandError::Refused(format!(
             "{place} has no stored offset in group {group}. If the sink has never run, start it, and repeat this \
-             command when the partition has stopped"
+             command when the partition has stopped. Otherwise, only a reset gives it a position. See \
+             {RECOVERING_OFFSETS}"
         ))
     })
 }
@@ -389,8 +390,8 @@ pub fn reset_one(
         }
         None => {
             return Err(CommandError::Refused(format!(
-                "{topic} was never claimed in group {group}; to begin where another consumer stopped, set \
-                 start = \"group:NAME\" to that consumer's group"
+                "{topic} has no stored offsets in group {group}, and in this store its first reset must cover \
+                 all partitions. To put known positions back, see {RECOVERING_OFFSETS}"
             )));
         }
     }
