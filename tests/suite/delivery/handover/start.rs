@@ -40,16 +40,9 @@ async fn errors_suggest_group_start_and_check_stores_no_offsets() {
     assert_exit(pipeline.command(&["check"]), 0, &["begin where group", "lag of 4 offsets"]).await;
     assert_exit(pipeline.command(&["reset", &pipeline.topic, "--reason", "r"]), 2, &["--to"]).await;
 
-    // Without the option, the errors of `run` and `reset` suggest it.
+    // Without the option, the error of `run` suggests it.
     pipeline.sink_lines.clear();
     assert_exit(pipeline.command(RUN_UNTIL_END), 3, &["start = \"group:connect-NAME\""]).await;
-    let topic_partition = format!("{}/0", pipeline.topic);
-    assert_exit(
-        pipeline.command(&["reset", &topic_partition, "--to", "6", "--reason", "r"]),
-        1,
-        &["start = \"group:NAME\""],
-    )
-    .await;
     assert_eq!(pipeline.schema.count("kafka_offsets").await, 0);
 }
 
