@@ -1,12 +1,14 @@
-//! Tests the commands on a custom store that implements only the required items of `OperableStore`.
+//! Tests the commands on custom stores that implement few or none of the optional items of `OperableStore`.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::Parser;
 use oncesink::config::{Config, Environment, LibrdkafkaValidator, SinkSection, SupportedKindsAndProperties};
 use oncesink::kafka::MockCluster;
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::sqlite::{Sqlite, SqliteConfig};
+use oncesink::store::operator_rules::{ResetRequest, ResetTarget, StatusRow};
 use oncesink::store::{Claim, EventRow, Fence, Identity, Row, Settled, Starts, Step, Store, Wanted};
 use oncesink::{
     Batch, CommitFailure, DeadLetter, Failure, OperableStore, Sink, SinkError, Statements, TopicPartition,
@@ -18,8 +20,38 @@ use super::*;
 use crate::arguments::CliArguments;
 use crate::exit::Exit;
 
-/// A custom store without optional operations. It uses SQLite for its data.
-struct MinimalStore(Sqlite);
+/// A custom store that uses SQLite for its data. Each type `T` has its own `OperableStore` implementation.
+struct CustomStore<T>(Sqlite, T);
+
+/// A custom store without optional operations.
+type MinimalStore = CustomStore<()>;
+
+/// A custom store with `status` and `reset`. Just before its first reset, a sink advances partition 0 to
+/// offset 7. The flag says whether that has happened.
+type OvertakenStore = CustomStore<AtomicBool>;
+
+#[async_trait::async_trait]
+impl OperableStore for OvertakenStore {
+    const SCHEMES: &'static [&'static str] = &["overtaken"];
+    const EXAMPLE: &'static str = "overtaken:shop";
+
+    fn of(sink: &SinkSection, group: &str, _who: &str) -> Result<Self, Failure> {
+        let url = sink.target.url.current().map_err(Failure::fatal)?.replace("overtaken:", "sqlite:");
+        Ok(Self(Sqlite::new(SqliteConfig::new(url), group)?, AtomicBool::new(false)))
+    }
+
+    async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError> {
+        OperableStore::status(&self.0, group).await
+    }
+
+    async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
+        if reset.reason == "race" && !self.1.swap(true, Ordering::Relaxed) {
+            let to = ResetTarget::One { partition: 0, expect: None, to: 7 };
+            self.0.reset(&ResetRequest { to, reason: "commit", ..*reset }).await?;
+        }
+        self.0.reset(reset).await
+    }
+}
 
 impl OperableStore for MinimalStore {
     const SCHEMES: &'static [&'static str] = &["plain"];
@@ -27,7 +59,7 @@ impl OperableStore for MinimalStore {
 
     fn of(sink: &SinkSection, group: &str, _who: &str) -> Result<Self, Failure> {
         let url = sink.target.url.current().map_err(Failure::fatal)?.replace("plain:", "sqlite:");
-        Ok(Self(Sqlite::new(SqliteConfig::new(url), group)?))
+        Ok(Self(Sqlite::new(SqliteConfig::new(url), group)?, ()))
     }
 }
 
@@ -38,15 +70,11 @@ struct NoOpSink;
 struct EmptyConfig {}
 
 #[async_trait::async_trait]
-impl Sink<MinimalStore> for NoOpSink {
+impl<T: Send + Sync + 'static> Sink<CustomStore<T>> for NoOpSink {
     const KIND: &'static str = "rows";
     type Config = EmptyConfig;
 
-    async fn open(
-        _: EmptyConfig,
-        _: &[String],
-        _: &mut <MinimalStore as Store>::Tx,
-    ) -> Result<Self, SinkError> {
+    async fn open(_: EmptyConfig, _: &[String], _: &mut <Sqlite as Store>::Tx) -> Result<Self, SinkError> {
         Ok(Self)
     }
 
@@ -54,7 +82,7 @@ impl Sink<MinimalStore> for NoOpSink {
         "rows".to_owned()
     }
 
-    async fn write(&self, _: &mut <MinimalStore as Store>::Tx, batch: &Batch) -> Result<Written, SinkError> {
+    async fn write(&self, _: &mut <Sqlite as Store>::Tx, batch: &Batch) -> Result<Written, SinkError> {
         Ok(Written::records(batch.len()))
     }
 }
@@ -62,15 +90,19 @@ impl Sink<MinimalStore> for NoOpSink {
 struct CommandFixture {
     file: File,
     kafka: MockCluster,
+    /// The URL scheme that selects the store.
+    scheme: &'static str,
 }
 
 impl CommandFixture {
     fn new(stem: &str) -> Self {
         let kafka = MockCluster::start().unwrap();
-        kafka.create_topic("t", 1).unwrap();
-        kafka.produce("t", 0, None, Some(b"{}")).unwrap();
+        kafka.create_topic("t", 2).unwrap();
+        for partition in 0..2 {
+            kafka.produce("t", partition, None, Some(b"{}")).unwrap();
+        }
         kafka.flush().unwrap();
-        Self { file: File::new(stem), kafka }
+        Self { file: File::new(stem), kafka, scheme: "plain:" }
     }
 
     /// Runs a command line. `more` is appended to the configuration file.
@@ -78,12 +110,13 @@ impl CommandFixture {
         let text = format!(
             "[kafka]\nbrokers = \"{}\"\n[sinks.o]\ntopics = [\"t\"]\n[sinks.o.target]\nkind = \"rows\"\nurl = \"{}\"\n{more}",
             self.kafka.brokers(),
-            self.file.url().replace("sqlite:", "plain:")
+            self.file.url().replace("sqlite:", self.scheme)
         );
-        let registry = crate::Command::default()
-            .with::<MinimalStore, NoOpSink>()
-            .with::<Sqlite, oncesink_sqlite::TableSink<ConfiguredTableMappings>>()
-            .registry;
+        let command = match self.scheme {
+            "plain:" => crate::Command::default().with::<MinimalStore, NoOpSink>(),
+            _ => crate::Command::default().with::<OvertakenStore, NoOpSink>(),
+        };
+        let registry = command.with::<Sqlite, oncesink_sqlite::TableSink<ConfiguredTableMappings>>().registry;
         let kinds = registry.kinds();
         let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
         let config = Config::parse(&text, "oncesink.toml", &Environment::default(), &known)?;
@@ -147,15 +180,32 @@ async fn unsupported_commands_still_work_for_other_stores() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_default_preflight_reports_what_verify_finds() {
     let fixture = CommandFixture::new("plain_missing");
-    let store = MinimalStore(Sqlite::new(SqliteConfig::new(fixture.file.url()), "oncesink-o").unwrap());
+    let store = CustomStore(Sqlite::new(SqliteConfig::new(fixture.file.url()), "oncesink-o").unwrap(), ());
     let found = store.preflight().await.unwrap();
     assert!(found.problems.iter().any(|problem| problem.contains("no such file")), "{found:?}");
     assert_eq!(fixture.run("", "check").await.unwrap(), Exit::Preflight);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reset_to_latest_keeps_what_a_sink_commits_to_a_custom_store() {
+    for (place, offsets) in [("t", [7, 1]), ("t/0", [7, 0])] {
+        let fixture = CommandFixture { scheme: "overtaken:", ..CommandFixture::new("plain_overtaken") };
+        Sqlite::new(SqliteConfig::new(fixture.file.url()), "oncesink-o").unwrap().apply(None).await.unwrap();
+        fixture.run("", "reset t --to earliest --reason start").await.unwrap();
+
+        fixture.run("", &format!("reset {place} --to latest --reason race")).await.unwrap();
+        let stored = "SELECT last_offset FROM kafka_offsets ORDER BY partition_id";
+        assert_eq!(fixture.file.column::<i64>(stored).await, offsets);
+
+        let events = "SELECT old_offset || ' to ' || new_offset FROM oncesink_events
+                      WHERE reason = 'race' AND partition_id = 0";
+        assert_eq!(fixture.file.column::<String>(events).await, ["7 to 7"]);
+    }
+}
+
 /// Every method forwards to the wrapped SQLite store.
 #[async_trait::async_trait]
-impl Store for MinimalStore {
+impl<T: Send + Sync + 'static> Store for CustomStore<T> {
     type Session = <Sqlite as Store>::Session;
     type SessionId = <Sqlite as Store>::SessionId;
     type Tx = <Sqlite as Store>::Tx;

@@ -231,6 +231,11 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
         self.can_start_over(tx, topic).await
     }
 
+    fn can_duplicate(&self, topic: &str) -> bool {
+        let mappings = self.mappings.all_of(topic).unwrap_or_default();
+        mappings.iter().any(|mapping| mapping.doubles() || mapping.may_double())
+    }
+
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
         self.mappings.target_tables(topic)
     }

@@ -6,16 +6,27 @@ use serde_json::json;
 use super::*;
 use crate::harness::{Folder, Sqlite, TestDatabaseServer, on_both};
 
-on_both!(a_reset_that_was_planned_to_stay_or_advance_never_lowers_the_offset);
+on_both!(
+    a_reset_that_was_planned_to_stay_or_advance_never_lowers_the_offset,
+    #[slow_on(mysql)]
+    a_reset_moves_back_only_from_the_offsets_that_it_has_judged
+);
 
 pub(super) const OFFSET_COLUMNS: &str =
     "table.columns.part = \"partition\"\ntable.columns.off = \"offset\"\n";
 
-/// Returns the statement with which the reset of one partition, or of a topic, takes its first lock.
-pub(super) fn first_lock(is_one_partition: bool) -> Point {
-    Point::Statement(
-        if is_one_partition { "SET topic_id" } else { "partition_count, start_policy" }.to_owned(),
+/// Returns the point at which a reset has chosen its positions, and has read the definition of the table.
+///
+/// The tests hold a ROLLBACK, because the command does not mind if the server ends that idle session.
+pub(super) fn after_plan<P: TestDatabase>() -> Point {
+    Point::RollbackOf(
+        if P::KIND == "mysql" { "SHOW CREATE TABLE" } else { "pg_catalog.pg_attribute" }.to_owned(),
     )
+}
+
+/// Returns the point at which a reset has looked for rows in the table.
+fn after_row_check() -> Point {
+    Point::RollbackOf("SELECT EXISTS (SELECT 1 FROM".to_owned())
 }
 
 /// Starts a command line that connects through a proxy, and waits until the proxy holds one of its messages.
@@ -29,23 +40,26 @@ pub(super) async fn start_through<P: TestDatabase>(
     let process = pipeline.command(&Vec::from_iter(line.split(' '))).start();
     pipeline.url = url;
 
-    eventually_within(TIMEOUT, async || proxy.seen().held > 0 || !process.is_running(), |is_done| *is_done)
-        .await;
+    let is_held = async || proxy.seen().held + proxy.seen().stalls > 0 || !process.is_running();
+    eventually_within(TIMEOUT, is_held, |is_held| *is_held).await;
     assert!(process.is_running(), "{line} was not held: {}", process.text());
     process
 }
 
-/// Runs a reset, and holds it before its first lock until the sink has written five more records of each
+/// Runs a reset, and holds it at `point` until the sink has written five more records of each
 /// partition. `before_records` is another command that runs first.
 async fn overtaken<P: TestDatabaseServer>(
     pipeline: &mut TestPipeline<P>,
     arguments: &str,
+    point: Point,
     before_records: Option<&str>,
 ) -> CommandOutput {
     let proxy = Proxy::start(&pipeline.url);
-    proxy.arm(first_lock(arguments.starts_with("@/")), Action::Hold);
+    proxy.arm(point, Action::Hold);
     let reset = start_through(pipeline, &proxy, &format!("reset {arguments} --reason race")).await;
 
+    // The command would continue if the server ended the held session, as it does after ten seconds.
+    reset.freeze();
     if let Some(line) = before_records {
         output(pipeline, line).await;
     }
@@ -53,6 +67,7 @@ async fn overtaken<P: TestDatabaseServer>(
     wait_until_caught_up(pipeline).await;
 
     proxy.release();
+    reset.thaw();
     command_output((reset.wait_exit(TIMEOUT).await, reset.lines()))
 }
 
@@ -73,24 +88,64 @@ async fn a_reset_that_was_planned_to_stay_or_advance_never_lowers_the_offset<P: 
     let process = pipeline.run();
     wait_for_states(&pipeline, &["running", "running"]).await;
 
-    let shown = overtaken(&mut pipeline, "@ --to earliest", None).await.assert_success();
+    let shown = overtaken(&mut pipeline, "@ --to earliest", after_plan::<P>(), None).await.assert_success();
     assert_eq!(shown.matches("stays at offset 5").count(), 2, "{shown}");
 
-    let shown = overtaken(&mut pipeline, "@ --to latest --write-again --json", None).await.assert_success();
+    let shown = overtaken(&mut pipeline, "@ --to latest --write-again --json", after_plan::<P>(), None)
+        .await
+        .assert_success();
     let moved = &serde_json::from_str::<Value>(&shown).unwrap()["reset"][1];
     assert_eq!(json!([moved["old_offset"], moved["new_offset"]]), json!([10, 10]));
 
-    let shown = overtaken(&mut pipeline, "@ --to 2100-01-01T00:00:00Z", None).await.assert_success();
+    let shown = overtaken(&mut pipeline, "@ --to 2100-01-01T00:00:00Z", after_plan::<P>(), None)
+        .await
+        .assert_success();
     assert_eq!(shown.matches("stays at offset 15").count(), 2, "{shown}");
 
     // This reset is planned to skip three records.
     output(&pipeline, "pause @/0 --reason backlog").await;
     pipeline.produce(5).await;
-    let shown = overtaken(&mut pipeline, "@/0 --to 18", Some("resume @/0")).await.assert_success();
+    let shown =
+        overtaken(&mut pipeline, "@/0 --to 18", after_plan::<P>(), Some("resume @/0")).await.assert_success();
     assert!(shown.ends_with("/0: stays at offset 25"), "{shown}");
 
     assert_eq!(recorded_resets(&pipeline).await, ["5 to 5", "10 to 10", "15 to 15", "25 to 25"]);
     pipeline.produce(5).await;
+    pipeline.wait_for_all_rows().await;
+    end(process).await;
+}
+
+async fn a_reset_moves_back_only_from_the_offsets_that_it_has_judged<P: TestDatabaseServer>() {
+    let mut pipeline = TestPipeline::<P>::create("overtaken_back", 1).await;
+    let empty = format!("DELETE FROM \"{}\"", pipeline.topic);
+    let process = pipeline.run();
+    pipeline.produce(5).await;
+    pipeline.wait_for_all_rows().await;
+
+    // The table is empty when the command checks it, but not when the command locks the offset.
+    pipeline.schema.execute(&empty).await;
+    overtaken(&mut pipeline, "@ --to earliest", after_row_check(), None)
+        .await
+        .assert_failure(1, "has moved to offset 10");
+    assert_eq!((pipeline.stored_offset(0).await, pipeline.count().await), (10, 5));
+    assert!(recorded_resets(&pipeline).await.is_empty());
+
+    let shown =
+        overtaken(&mut pipeline, "@ --to 8 --write-again", after_plan::<P>(), None).await.assert_success();
+    assert!(shown.ends_with("from offset 15 to 8"), "{shown}");
+    pipeline.wait_for_rows(10 + 7).await;
+    end(process).await;
+
+    // An upsert needs no consent, wherever the sink is.
+    pipeline
+        .schema
+        .execute(&format!("{empty}; CREATE UNIQUE INDEX by_seq ON \"{}\" (seq)", pipeline.topic))
+        .await;
+    pipeline.sink_lines =
+        "table = { mode = \"upsert\", key = [\"seq\"], key_from = \"value\", delete = \"none\" }".to_owned();
+    let process = pipeline.run();
+    let shown = overtaken(&mut pipeline, "@ --to earliest", after_plan::<P>(), None).await.assert_success();
+    assert!(shown.ends_with("from offset 20 to 0"), "{shown}");
     pipeline.wait_for_all_rows().await;
     end(process).await;
 }
