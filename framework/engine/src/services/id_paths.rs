@@ -36,8 +36,7 @@ pub async fn change_paths<S: Store>(
         ));
     };
 
-    let members = monitor.members(group).await;
-    if members.map_err(|error| Failure::new(Class::Transient, format!("Kafka: {error}")))? > 0 {
+    if has_members(monitor, group).await? {
         return Err(CommandError::Refused(format!(
             "group {group} has members; nothing was changed. Stop every process of the sink first. A killed \
              process stays a member until its session times out"
@@ -58,7 +57,20 @@ pub async fn change_paths<S: Store>(
         (StoredIdsAction::Keep, _) => 0,
     };
 
+    // No lock keeps a process from starting during a long deletion.
+    if stored == StoredIdsAction::Forget && has_members(monitor, group).await? {
+        return Err(CommandError::Refused(format!(
+            "a process joined group {group} while the event ids were being deleted, and may have stored new \
+             ones. Stop every process of the sink, and run the command again to finish the deletion"
+        )));
+    }
+
     let action = if stored == StoredIdsAction::Keep { "keep-ids" } else { "forget-ids" };
     paths.record(&new, Some(&format!("{action}: {reason}"))).await?;
     Ok(deleted)
+}
+
+async fn has_members(monitor: &Monitor, group: &str) -> Result<bool, Failure> {
+    let members = monitor.members(group).await;
+    Ok(members.map_err(|error| Failure::new(Class::Transient, format!("Kafka: {error}")))? > 0)
 }

@@ -2,11 +2,12 @@
 
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
+use oncesink_test_support::proxy::{Action, Point, Proxy};
 
 use super::{
     KEYLESS_COLUMNS, assert_command_output, event, pipeline, rows_after, run_command, wait_until_consumed,
 };
-use crate::harness::{TIMEOUT, TestDatabase, on_all};
+use crate::harness::{TIMEOUT, TestDatabase, command_output, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -82,4 +83,28 @@ async fn the_ids_of_a_running_sink_are_not_deleted() {
 
     sink.terminate();
     assert_eq!(sink.wait_exit(TIMEOUT).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn new_paths_are_not_recorded_if_a_process_starts_during_the_deletion() {
+    let mut pipeline = pipeline::<Schema>("started", KEYLESS_COLUMNS, "").await;
+    assert_eq!(rows_after(&pipeline, [event(0, 1, 1)]).await, "1=1");
+    let old_process = pipeline.command(&["run"]);
+
+    let proxy = Proxy::start(&pipeline.url);
+    proxy.arm(Point::Statement("DELETE FROM".to_owned()), Action::Hold);
+    pipeline.url = proxy.url().to_owned();
+    pipeline.sink_lines = "dedupe = 'value.v'".to_owned();
+    let deletion = pipeline.command(&["dedupe", "forget-ids", "--reason", "other"]).start();
+    proxy.wait_for(|seen| seen.held > 0).await;
+
+    let _old_process = old_process.start();
+    pipeline.kafka.produce(&pipeline.topic, [event(0, 2, 2)]).await;
+    wait_until_consumed(&pipeline, 2).await;
+    proxy.release();
+
+    let output = command_output((deletion.wait_exit(TIMEOUT).await, deletion.lines()));
+    output.assert_failure(REFUSED, "a process joined");
+    let changes = "SELECT count(*) FROM oncesink_events WHERE kind = 'dedupe_changed'";
+    assert_eq!(pipeline.schema.number(changes).await, 0);
 }
