@@ -65,9 +65,6 @@ impl Step {
 
 pub(crate) struct Sequence<'s> {
     operator: Operator<'s>,
-
-    /// Whether the sink cannot run until something changes that the sequence does not change.
-    is_waiting: bool,
 }
 
 impl<'s> Sequence<'s> {
@@ -79,7 +76,7 @@ impl<'s> Sequence<'s> {
     ) -> Self {
         let world = World::new(clusters, scenario).await;
         let tables = Tables::new(target, scenario).await;
-        Self { operator: Operator::new(scenario, world, tables, journal), is_waiting: false }
+        Self { operator: Operator::new(scenario, world, tables, journal) }
     }
 
     pub(crate) async fn run(mut self) -> Result<(), Failure> {
@@ -101,8 +98,8 @@ impl<'s> Sequence<'s> {
         for _ in 0..LENGTH {
             let step = self.choose().await;
             self.take(step).await?;
-            if self.is_waiting {
-                return Ok(());
+            if self.operator.is_waiting {
+                return self.end_while_waiting().await;
             }
         }
 
@@ -110,10 +107,21 @@ impl<'s> Sequence<'s> {
         self.operator.journal.begin_step("the mirror catches up");
         self.operator.world.mirror(100).await;
         self.take(Step::Run).await?;
-        if !self.is_waiting && !self.operator.tables.pending_letters().await.is_empty() {
+        if !self.operator.is_waiting && !self.operator.tables.pending_letters().await.is_empty() {
             self.take(Step::Replay).await?;
         }
+        if self.operator.is_waiting {
+            return self.end_while_waiting().await;
+        }
         Ok(())
+    }
+
+    /// Lets the sink write what it can, because a wrong reset doubles records only in the next run.
+    async fn end_while_waiting(&mut self) -> Result<(), Failure> {
+        self.operator.journal.begin_step("run while waiting");
+        let result = self.operator.run_once().await;
+        self.operator.journal.end_step("run while waiting", result.is_ok());
+        result.map(drop)
     }
 
     async fn choose(&mut self) -> Step {
@@ -177,7 +185,7 @@ impl<'s> Sequence<'s> {
             }
         };
 
-        self.is_waiting = outcome == Outcome::Waiting;
+        self.operator.is_waiting = outcome == Outcome::Waiting;
         Ok(outcome == Outcome::Done)
     }
 

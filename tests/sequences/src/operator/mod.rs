@@ -36,6 +36,8 @@ pub(crate) struct Operator<'s> {
     pub(crate) cluster: Cluster,
     /// Whether the tables have been replaced by empty ones since the sink last caught up.
     has_new_tables: bool,
+    /// Whether the sink cannot catch up until something changes that the sequence does not change.
+    pub(crate) is_waiting: bool,
 }
 
 impl<'s> Operator<'s> {
@@ -54,6 +56,7 @@ impl<'s> Operator<'s> {
             random: SeededRandom::new(!scenario.seed),
             cluster: Cluster::A,
             has_new_tables: false,
+            is_waiting: false,
         }
     }
 
@@ -138,7 +141,7 @@ impl<'s> Operator<'s> {
         }
 
         let contents = self.tables.contents().await;
-        if output.code != 0 {
+        if output.code != 0 || self.is_waiting {
             return self.reference.check_no_duplicates(&contents);
         }
         self.has_new_tables = false;
