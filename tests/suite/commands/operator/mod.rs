@@ -3,6 +3,7 @@
 mod load;
 mod overtaken;
 mod pause;
+mod random;
 mod ranges;
 mod status;
 
