@@ -414,7 +414,11 @@ fn refuse_other_cluster(
     );
     if sink.relay().is_none() {
         let confirm = format!("reset {} --to copy --same-offsets --reason \"...\"", sink.name);
-        reason += &format!(". If a mirror has kept the offsets, run: {}", command_hints::command(confirm));
+        reason += &format!(
+            ". If a mirror has kept the offsets (other ones can skip or repeat records), run: \
+                            {}",
+            command_hints::command(confirm)
+        );
     }
     Err(refusal(sink, &reason))
 }
@@ -499,12 +503,14 @@ async fn refuse_duplicates(
         let advice = if stored.has_topic(topic) {
             advice_for_rereading(context, sink, topic).await
         } else if stored.foreign().next().is_none() {
-            "The topic has no stored offsets. If its records have not been written, add --write-again"
+            "The topic has no stored offsets. If its records have not been written, add --write-again, which \
+             duplicates any that have"
                 .to_owned()
         } else {
             let find = format!("reset {} {topic} --to copy --from OLD_CONFIG --reason \"...\"", sink.name);
             format!(
-                "To continue in a mirrored copy, run: {}. If the records are not copies, add --write-again",
+                "To continue in a mirrored copy, run: {}. If the records are not copies, add --write-again, \
+                 which duplicates any that are",
                 command_hints::command(find)
             )
         };
@@ -522,25 +528,13 @@ async fn refuse_duplicates(
 
 /// Returns the alternatives to a reset that would move stored offsets back.
 async fn advice_for_rereading(context: &CommandContext, sink: &SinkSection, topic: &str) -> String {
-    let first = match sink.target.cluster() {
-        Some(_) => "",
-        None => {
-            "first delete their rows (only those, because older records may have expired from the topic), then "
-        }
-    };
     let undo = match context.registry.row_deleter(sink) {
         Some(deleter) if deleter.open(sink, topic).await.is_ok() => {
-            ". To delete these rows and move back in one step, add --delete-rows"
+            "To delete the rows of those records and write them again, add --delete-rows. "
         }
         _ => "",
     };
-
-    let keep =
-        command_hints::command(format_args!("reset {} {topic} --to stored --reason \"...\"", sink.name));
-    format!(
-        "To continue from the stored offsets, for example after a rename, run: {keep}. To write the records \
-         again, {first}add --write-again{undo}"
-    )
+    format!("{undo}To duplicate whatever the target still has of those records, add --write-again")
 }
 
 pub(super) async fn holds_rows(
@@ -551,8 +545,9 @@ pub(super) async fn holds_rows(
     let holds = context.registry.connector(sink)?.holds_rows(sink, topic, &operator_name()).await;
     holds.map_err(|error| {
         CliError::preflight(format!(
-            "sink {}: could not check whether the table for topic {topic} contains rows that this \
-             reset would write again (add --write-again to reset anyway): {error}",
+            "sink {}: could not check whether the table for topic {topic} contains rows that this reset \
+             would write again: {error}. To reset without that check, which can duplicate rows, add \
+             --write-again",
             sink.name
         ))
     })

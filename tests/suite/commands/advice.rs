@@ -116,6 +116,8 @@ async fn reset_that_would_duplicate_rows_needs_write_again<P: TestDatabaseServer
     for (place, again) in [(topic.clone(), 40), (format!("{topic}/1"), 20)] {
         let refused = reset(&format!("reset {place} --to earliest --reason x")).await;
         assert!(refused.err.contains("--write-again"), "{}", refused.err);
+        // Keeping the offsets would be wrong if they were stored for another table.
+        assert!(!refused.err.contains("--to stored"), "{}", refused.err);
         refused.assert_failure(1, &format!("up to {again} records a second time"));
     }
     reset(&format!("reset {topic}/1 --to 15 --reason x")).await.assert_failure(1, "up to 5 records");
