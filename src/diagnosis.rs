@@ -21,7 +21,7 @@ use oncesink::{TopicPartition, Topics, command_hints};
 use serde::{Deserialize, Serialize};
 
 use self::pauses::TopicOrSinkPause;
-use crate::commands::cluster::StoredTopicStatus;
+use crate::commands::shared::cluster::StoredTopicStatus;
 
 /// A producer's transaction is overdue after this time, which is its default timeout.
 const TRANSACTION_MAX: Duration = Duration::from_secs(60);

@@ -3,7 +3,8 @@
 use oncesink::internal::id_paths::StoredIdsAction;
 use serde_json::json;
 
-use super::{CommandContext, cluster, store_result};
+use super::shared::cluster;
+use super::{CommandContext, store_result};
 use crate::arguments::DedupeCommand;
 use crate::exit::{CliError, Exit};
 use crate::partition_selector;

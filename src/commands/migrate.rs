@@ -62,7 +62,7 @@ pub(crate) async fn run(context: &CommandContext, migrate: &MigrateArgs) -> Resu
 
     if migrate.print {
         for sink in &context.config.sinks {
-            if let Some(text) = super::tables::migration_text(context, sink).await {
+            if let Some(text) = super::shared::tables::migration_text(context, sink).await {
                 results.push(json!({ "database": sink.target.shown(), "sink": sink.name, "sql": text }));
                 lines.push(text);
             }
@@ -87,12 +87,12 @@ async fn migrate_relay(
 ) -> Result<Value, CliError> {
     let database = sink.target.shown();
     if only_prints {
-        let text = super::relay::migration_text(context, sink, relay).await?;
+        let text = super::shared::relay::migration_text(context, sink, relay).await?;
         lines.push(format!("-- {database}\n{text}"));
         return Ok(json!({ "database": database, "relay": sink.name, "sql": text }));
     }
 
-    let done = super::relay::migrate(context, sink, relay)
+    let done = super::shared::relay::migrate(context, sink, relay)
         .await
         .map_err(|failed| super::with_completed_steps(lines, failed))?;
     lines.retain(|line| done.is_empty() || *line != nothing_to_do(&database));

@@ -4,45 +4,24 @@
 //! completed a part of its work, it reports which part.
 
 pub(crate) mod check;
-mod check_capacity;
-mod check_connections;
-mod check_ddl;
-mod check_fields;
-mod check_kafka;
-mod check_records;
-mod check_report;
-mod check_target;
-pub(crate) mod cluster;
 pub(crate) mod completions;
 pub(crate) mod config;
 pub(crate) mod dead_letters;
 pub(crate) mod dedupe;
-pub(crate) mod duplicates;
 pub(crate) mod events;
-pub(crate) mod group_conflict;
 pub(crate) mod import;
 pub(crate) mod init;
 pub(crate) mod migrate;
 pub(crate) mod monitor;
-pub(crate) mod new_file;
-mod obstacles;
-mod other_log;
 pub(crate) mod pause;
 pub(crate) mod preview;
-pub(crate) mod relay;
 pub(crate) mod reset;
-mod reset_copy;
-mod reset_prompt;
-pub(crate) mod reset_rows;
-mod reset_warnings;
 pub(crate) mod resume;
 pub(crate) mod run;
-pub(crate) mod sample;
+pub(crate) mod shared;
 pub(crate) mod skip;
 pub(crate) mod status;
-mod tables;
 pub(crate) mod test;
-pub(crate) mod transactions;
 pub(crate) mod verify;
 
 use oncesink::TopicPartition;

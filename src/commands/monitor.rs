@@ -13,7 +13,7 @@ use oncesink::internal::offline::toml_string;
 use oncesink::store::operator_rules::OffsetMeaning;
 
 use super::CommandContext;
-use super::init::target::TargetOption;
+use super::shared::target_option::TargetOption;
 use crate::arguments::LastOffsetMeaning;
 use crate::exit::{CliError, Exit};
 use crate::http::{HttpServer, group_metrics, page};
@@ -130,7 +130,7 @@ pub(crate) fn run(
     }
 
     // Options that can never work are reported now, and not as an outage.
-    super::cluster::monitor(&config.kafka)?;
+    super::shared::cluster::monitor(&config.kafka)?;
     let meaning = match monitor.last_offset {
         LastOffsetMeaning::Next => OffsetMeaning::Next,
         LastOffsetMeaning::Processed => OffsetMeaning::Processed,

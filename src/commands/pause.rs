@@ -15,7 +15,8 @@ use oncesink::store::operator_rules::{CommandError, OffsetMove, StatusRow};
 use oncesink::{Failure, TopicPartition, Topics};
 use serde_json::json;
 
-use super::{CommandContext, OffsetMoveJson, cluster, label, sink_error, store_result, with_sink};
+use super::shared::cluster;
+use super::{CommandContext, OffsetMoveJson, label, sink_error, store_result, with_sink};
 use crate::arguments::filled;
 use crate::diagnosis::pauses;
 use crate::exit::{CliError, Exit};

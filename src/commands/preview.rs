@@ -11,8 +11,9 @@ use oncesink::{BadRecord, Record, TopicPartition};
 use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
 
-use super::sample::{self, TopicSample};
-use super::{CommandContext, cluster};
+use super::CommandContext;
+use super::shared::cluster;
+use super::shared::sample::{self, TopicSample};
 use crate::arguments;
 use crate::exit::{CliError, Exit};
 use crate::partition_selector;
@@ -82,7 +83,7 @@ struct PreviewReport {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     caught_up: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    relays: Vec<super::relay::RelayPreview>,
+    relays: Vec<super::shared::relay::RelayPreview>,
 }
 
 /// The number of records of each topic that are shown by default.
@@ -104,7 +105,7 @@ pub(crate) async fn run(
         None => context.config.sinks.iter().collect(),
     };
     if arguments.ddl {
-        return super::tables::preview(context, sinks).await;
+        return super::shared::tables::preview(context, sinks).await;
     }
     if let Some((partition, _)) = &record {
         sinks.retain(|sink| sink.relay().is_none() && partition_selector::reads(sink, &partition.topic));
@@ -119,7 +120,7 @@ pub(crate) async fn run(
     let mut shown = PreviewReport::default();
     for sink in sinks {
         if let Some(relay) = sink.relay() {
-            shown.relays.push(super::relay::preview(context, sink, relay, limit).await?);
+            shown.relays.push(super::shared::relay::preview(context, sink, relay, limit).await?);
             continue;
         }
         if let Some((partition, offset)) = &record {

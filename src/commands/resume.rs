@@ -14,8 +14,9 @@ use oncesink::{TopicPartition, Topics};
 use serde_json::json;
 
 use super::pause::{scopes, unsupported};
+use super::shared::cluster;
 use super::{
-    CommandContext, OffsetMoveJson, cluster, label, sink_error, store_result, with_completed_steps, with_sink,
+    CommandContext, OffsetMoveJson, label, sink_error, store_result, with_completed_steps, with_sink,
 };
 use crate::arguments::filled;
 use crate::diagnosis::{PartitionFacts, diagnose};

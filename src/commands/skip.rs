@@ -6,7 +6,8 @@ use oncesink::internal::store::skipped_record;
 use oncesink::store::operator_rules::{LockedRow, standing};
 use serde_json::json;
 
-use super::{CommandContext, OffsetMoveJson, cluster, label, partition, place, relay, store_result};
+use super::shared::{cluster, relay};
+use super::{CommandContext, OffsetMoveJson, label, partition, place, store_result};
 use crate::arguments::SkipArgs;
 use crate::exit::{CliError, Exit};
 use crate::terminal::escaped;

@@ -3,7 +3,7 @@
 use oncesink::internal::store::copies;
 
 use super::{PartitionDiagnosis, PartitionFacts, PartitionState, SuggestedCommand};
-use crate::commands::cluster::StoredTopicStatus;
+use crate::commands::shared::cluster::StoredTopicStatus;
 
 /// Replaces a diagnosis that took the topic for a deleted or recreated one. Starting over, as is right for
 /// those, would write the records of a mirrored topic again.

@@ -14,7 +14,7 @@ use oncesink::internal::kafka::{
 use super::assess::{RawObservation, SnapshotUse, positions};
 use super::databases::StoredGroupState;
 use super::snapshot::{ConnectionKind, ConnectionStatus, GroupKind};
-use crate::commands::cluster;
+use crate::commands::shared::cluster;
 use crate::start_positions::{self, PredictedStart};
 
 /// How many groups are described at once. Each takes three requests, which a broker answers one after the

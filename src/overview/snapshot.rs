@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::commands::cluster::StoredTopicStatus;
+use crate::commands::shared::cluster::StoredTopicStatus;
 use crate::diagnosis::pauses::TopicOrSinkPause;
 use crate::diagnosis::{PartitionState, SuggestedCommand};
 

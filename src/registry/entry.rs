@@ -16,7 +16,7 @@ use super::connector::{AnyConnector, TypedConnector};
 use super::relay::{self, RelaySupport};
 use super::tables::{self, TableReader};
 use crate::commands::init::create::{SqlTableCreator, TableCreator};
-use crate::commands::reset_rows::{RowDeleter, TableRowDeleter};
+use crate::commands::reset::rows::{RowDeleter, TableRowDeleter};
 use crate::commands::verify::{self, Verifier};
 
 type ConfiguredSink<D> = TableSink<D, ConfiguredTableMappings>;

@@ -18,7 +18,7 @@ pub(crate) use self::preview::{SampledRecords, TopicPreview};
 pub(crate) use self::relay::AnyRelay;
 use self::relay::RelaySupport;
 pub(crate) use self::store::AnyStore;
-use crate::commands::reset_rows::RowDeleter;
+use crate::commands::reset::rows::RowDeleter;
 use crate::exit::CliError;
 
 /// The available connectors, in the order in which they were added.

@@ -14,7 +14,8 @@ use serde_json::{Value, json};
 
 use super::list::{bytes, cell, columns};
 use crate::arguments::DeadLettersCommand;
-use crate::commands::{CommandContext, cluster, sink_error};
+use crate::commands::shared::cluster;
+use crate::commands::{CommandContext, sink_error};
 use crate::exit::{CliError, Exit};
 
 /// How many of the events that cannot be replayed the text output names.

@@ -73,7 +73,7 @@ pub(crate) fn run(
         // The file is not that of a JDBC sink, so there is nothing to draft.
         Err(failed) if draft.name.is_empty() => return Err(failed),
         Err(_) if import.draft => {
-            let path = super::new_file::choose_path(config_path, &draft.name)?;
+            let path = super::shared::new_file::choose_path(config_path, &draft.name)?;
             return Err(unresolved::write(&mut settings, &mut draft, &path));
         }
         Err(failed) => {
@@ -83,8 +83,8 @@ pub(crate) fn run(
     };
 
     let text = format!("{}{text}", schema::DIRECTIVE);
-    let path = &super::new_file::choose_path(config_path, &draft.name)?;
-    super::new_file::check_conflicts(config_path, path, &text)?;
+    let path = &super::shared::new_file::choose_path(config_path, &draft.name)?;
+    super::shared::new_file::check_conflicts(config_path, path, &text)?;
     create(path, &text)?;
 
     let schema =

@@ -8,8 +8,8 @@ use oncesink::config::SinkSection;
 use oncesink::internal::config::address::UrlParts;
 use oncesink::store::operator_rules::StatusRow;
 
-use super::target::without_password;
 use super::topics::SampledTopic;
+use crate::commands::shared::target_option::without_password;
 use crate::exit::CliError;
 use crate::registry::ConnectorRegistry;
 

@@ -7,8 +7,7 @@ pub(crate) mod create;
 mod files;
 mod group;
 mod replica;
-pub(crate) mod target;
-mod topics;
+pub(crate) mod topics;
 
 use std::path::{Path, PathBuf};
 
@@ -20,8 +19,8 @@ use serde_json::json;
 use self::create::DdlScript;
 use self::files::{ExistingInitFiles, NewFilesGuard};
 use self::replica::ExistingCopies;
-use self::target::{PASSWORD, TargetOption};
 use self::topics::SampledTopic;
+use super::shared::target_option::{PASSWORD, TargetOption};
 use crate::exit::{CliError, Exit};
 use crate::options::schema;
 use crate::output::ResultPrinter;
@@ -88,7 +87,8 @@ pub(crate) fn run(
     registry: &ConnectorRegistry,
     output: ResultPrinter,
 ) -> Result<Exit, CliError> {
-    let path = &super::new_file::choose_path(config_path, init.topics.first().map_or("", String::as_str))?;
+    let path =
+        &super::shared::new_file::choose_path(config_path, init.topics.first().map_or("", String::as_str))?;
     let sql_path = tables_beside(path);
     let earlier = if init.create { ExistingInitFiles::read(path, &sql_path) } else { None };
     if earlier.is_none() {
@@ -165,7 +165,7 @@ pub(crate) fn run(
             scripts = vec![DdlScript::from_file(&sql_path, &earlier.sql)];
         }
     } else {
-        super::new_file::check_conflicts(config_path, path, &text)?;
+        super::shared::new_file::check_conflicts(config_path, path, &text)?;
         files.write(path, &text)?;
         files.write(&sql_path, &sql_file(&topics))?;
     }

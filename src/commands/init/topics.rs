@@ -9,8 +9,8 @@ use oncesink::{Part, Record, Topics};
 use serde_json::{Value, json};
 
 use super::InitArgs;
-use crate::commands::tables::SAMPLED;
-use crate::commands::{cluster, sample};
+use crate::commands::shared::tables::SAMPLED;
+use crate::commands::shared::{cluster, sample};
 use crate::exit::CliError;
 use crate::output::counted;
 use crate::registry::ConnectorRegistry;

@@ -9,7 +9,7 @@ use ureq::http::Uri;
 use ureq::tls::{RootCerts, TlsConfig, TlsProvider};
 
 use super::report::{SinkProblem, StatusReport};
-use crate::commands::relay::OutboxBacklog;
+use crate::commands::shared::relay::OutboxBacklog;
 use crate::exit::{CliError, Exit};
 use crate::overview::snapshot::{ConnectionKind, StatusSnapshot};
 use crate::terminal::escaped;

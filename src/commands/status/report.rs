@@ -8,8 +8,9 @@ use oncesink::config::SinkSection;
 use oncesink::internal::store::StoredState;
 use serde::Serialize;
 
-use crate::commands::cluster::StoredTopicStatus;
-use crate::commands::{CommandContext, obstacles, relay};
+use crate::commands::CommandContext;
+use crate::commands::shared::cluster::StoredTopicStatus;
+use crate::commands::shared::{obstacles, relay};
 use crate::diagnosis::pauses::TopicOrSinkPause;
 use crate::diagnosis::{PartitionState, SuggestedCommand};
 use crate::exit::{CliError, Exit};

@@ -1,0 +1,100 @@
+//! The part of `check` that finds the statements which a sink's tables need for the waiting records.
+
+use std::sync::Arc;
+
+use oncesink::config::{OnBadRecord, SinkSection};
+use oncesink::internal::offline::DdlPlan;
+use oncesink::{Part, Record};
+use serde::Serialize;
+
+use super::report::CheckFinding;
+use crate::commands::CommandContext;
+use crate::commands::shared::cluster;
+use crate::commands::shared::sample::TopicSample;
+use crate::output::counted;
+
+/// The SQL that the user has to review and run in the database of one sink.
+#[derive(Debug, Serialize)]
+pub(super) struct NeededDdl {
+    pub(super) sink: String,
+    pub(super) sql: String,
+}
+
+/// Collects the statements for the topics of one sink.
+pub(super) struct DdlCheck<'c> {
+    context: &'c CommandContext,
+    sink: &'c SinkSection,
+    pub(super) plan: Box<dyn DdlPlan>,
+    examined_records: usize,
+    has_more_records: bool,
+    /// The topics that could not be examined, each with the reason.
+    failures: Vec<String>,
+}
+
+impl<'c> DdlCheck<'c> {
+    /// Returns `None` if the sink has no SQL tables, or if they cannot be read, which the check of the target
+    /// reports.
+    pub(super) async fn begin(
+        context: &'c CommandContext,
+        sink: &'c SinkSection,
+        topics: &[Arc<str>],
+    ) -> Option<Self> {
+        let plan = context.registry.ddl_plan(sink, topics).await?.ok()?;
+        Some(Self { context, sink, plan, examined_records: 0, has_more_records: false, failures: Vec::new() })
+    }
+
+    /// Returns the warnings about columns that the topic's records leave empty.
+    pub(super) async fn add_topic(&mut self, topic: &str, sample: &TopicSample) -> Vec<CheckFinding> {
+        let warnings = self.examine(topic, sample).await.unwrap_or_else(|why| {
+            self.failures.push(format!("{topic} could not be examined: {why}"));
+            Vec::new()
+        });
+        warnings.into_iter().map(|text| CheckFinding::warning("fields", topic, text)).collect()
+    }
+
+    async fn examine(&mut self, topic: &str, sample: &TopicSample) -> Result<Vec<String>, String> {
+        let mut between = Vec::new();
+        if sample.has_gaps() {
+            let monitor = cluster::monitor(&self.context.config.kafka).map_err(|failed| failed.message)?;
+            let (parts, is_all) =
+                sample.read_gaps(&monitor, self.sink).await.map_err(|error| error.to_string())?;
+            between = parts;
+            self.has_more_records |= !is_all;
+        }
+        let records: Vec<Record<'_>> =
+            sample.pending_parts().chain(&between).flat_map(Part::records).collect();
+        let extend = || {
+            let warnings = self.plan.unfilled_column_warnings(topic, &records);
+            self.plan.with_records(topic, &records, sample.has_waiting()).map(|plan| (plan, warnings))
+        };
+        let (plan, warnings) =
+            self.sink.schemas.answer(&records, extend).await.map_err(|failure| failure.to_string())??;
+
+        self.plan = plan;
+        self.examined_records += records.len();
+        Ok(warnings)
+    }
+
+    /// Returns a warning and the SQL, if any is needed. The other checks decide whether the sink can run.
+    pub(super) fn finish(self) -> Option<(CheckFinding, NeededDdl)> {
+        let statements = self.plan.statements(self.sink.on_bad_record == OnBadRecord::DeadLetter);
+        if statements.is_empty() {
+            return None;
+        }
+
+        let has_sql = statements.iter().flat_map(|text| text.lines()).any(|line| !line.starts_with("--"));
+        let action =
+            if has_sql { "review the SQL below, and run it in the database" } else { "see the advice below" };
+        let mut says = vec![format!("{} examined; {action}", counted(self.examined_records, "record"))];
+        says.extend(
+            self.has_more_records.then(|| "more records are waiting, which may need more".to_owned()),
+        );
+        says.extend(self.failures);
+        let sink = self.sink.name.clone();
+        let sql = format!(
+            "-- Sink {sink}. A type that no schema declares is inferred from the examined values.\n{}",
+            statements.concat()
+        );
+        Some((CheckFinding::warning("ddl", &sink, says.join("; ")), NeededDdl { sink, sql }))
+    }
+}

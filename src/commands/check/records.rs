@@ -1,0 +1,334 @@
+//! The checks of `check` that look at sample records: the mapping and the event ids.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use oncesink::config::{OnBadRecord, SinkSection};
+use oncesink::internal::offline::without_advice;
+use oncesink::plan::{Account, FieldPathMatch, Preview};
+use oncesink::{BadRecord, Class, Part, Record, SinkError, command_hints};
+
+use super::SAMPLED;
+use super::report::CheckFinding;
+use crate::commands::CommandContext;
+use crate::commands::shared::cluster;
+use crate::commands::shared::sample::{self, TopicSample};
+use crate::exit::CliError;
+use crate::output::counted;
+
+/// Which records of each partition a sample has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SampleExtent {
+    /// The records that the sink reads next, or the newest ones if none is waiting.
+    Next,
+    NextAndNewest,
+}
+
+/// Returns `None` if the topic does not exist.
+pub(super) async fn read_sample(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+    extent: SampleExtent,
+) -> Result<Option<TopicSample>, CliError> {
+    let with_newest = extent == SampleExtent::NextAndNewest;
+    let monitor = cluster::monitor(&context.config.kafka)?;
+    let mut sample = TopicSample::read(context, &monitor, sink, topic, SAMPLED, with_newest).await?;
+    if let Some(sample) = &mut sample {
+        sample.read_operator_decisions(context, sink, topic).await;
+    }
+    Ok(sample)
+}
+
+/// Checks that the next records have the id that `dedupe` names. This works for every connector.
+pub(super) async fn event_ids(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+) -> Option<CheckFinding> {
+    let dedupe = sink.dedupe.as_ref()?;
+    let sample = match read_sample(context, sink, topic, SampleExtent::Next).await {
+        Ok(sample) => sample?,
+        Err(failed) => return Some(CheckFinding::new("dedupe", topic, Err(failed.message))),
+    };
+
+    let records = sample.records(SAMPLED);
+    let bad: Vec<BadRecord> = records.iter().filter_map(|record| dedupe.refuses(record)).collect();
+    let (all, good) = (records.len(), records.len() - bad.len());
+
+    let first = bad.first().map(|first| format!("; the first without an id is {first}")).unwrap_or_default();
+    let mut text = format!("{dedupe}; {good} of {all} sampled records have an id{first}");
+    let unlike = dedupe.unlike_copies(&records);
+    if unlike > 0 {
+        text += &format!(
+            "; {unlike} would be dropped as duplicates although their values differ. Check that this \
+             id identifies a single event"
+        );
+    }
+
+    let is_wrong = good == 0 && bad.iter().any(|bad| !sample.is_in_dead_letter_range(bad));
+    let finding = CheckFinding::new("dedupe", topic, if is_wrong { Err(text) } else { Ok(text) });
+    Some(finding.warning_if(good < all || unlike > 0))
+}
+
+/// Warns if different events in different topics have the same id, as when each producer counts from 1.
+pub(super) async fn ids_shared_by_topics(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topics: &[Arc<str>],
+) -> Option<CheckFinding> {
+    let dedupe = sink.dedupe.as_ref().filter(|_| topics.len() > 1)?;
+    let mut samples = Vec::new();
+    for topic in topics {
+        // The mapping check reports why a topic cannot be read.
+        samples.extend(read_sample(context, sink, topic, SampleExtent::Next).await.ok().flatten());
+    }
+    let samples: Vec<Vec<Record<'_>>> = samples.iter().map(|sample| sample.records(SAMPLED)).collect();
+    let within_topics: usize = samples.iter().map(|records| dedupe.unlike_copies(records)).sum();
+    let shared = dedupe.unlike_copies(&samples.concat()).saturating_sub(within_topics);
+    let warning = format!(
+        "{shared} sampled records have the id of a different record in another topic, and would be dropped. \
+         If each topic has its own ids, add \"topic\" to dedupe, as in dedupe = [\"topic\", \"header:id\"], \
+         with which an event that is in two topics is written twice"
+    );
+    (shared > 0).then(|| CheckFinding::warning("dedupe", &sink.name, warning))
+}
+
+/// Checks what the next records would become. Returns `None` if the connector cannot preview records.
+pub(super) async fn mapping(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+    sample: &TopicSample,
+) -> Option<CheckFinding> {
+    let records = sample.records(SAMPLED.max(sample.waiting_partitions()));
+    let (fields, mut previewed) = match sample::previewed(context, sink, topic, records.clone()).await {
+        Ok(previewed) => previewed,
+        Err(SinkError::Failed(failure)) if matches!(failure.class, Class::Transient | Class::SickObject) => {
+            return Some(CheckFinding::new("mapping", topic, Err(failure.to_string())));
+        }
+        // This connector cannot preview records.
+        Err(_) => return None,
+    };
+    let (statements, after_statements) =
+        match crate::commands::shared::tables::check_pending_statements(context, sink, topic, &previewed)
+            .await
+        {
+            Ok(statements) => statements,
+            Err(why) => return Some(CheckFinding::new("mapping", topic, Err(why))),
+        };
+    find_rare_paths(context, sink, topic, &mut previewed.account.places).await;
+    let outlook = previewed.outlook?;
+
+    let schemas = Vec::from_iter(schemas_used(sink, &records));
+    let subject = format!("{topic} -> {}", previewed.target);
+    let bad: Vec<&BadRecord> =
+        previewed.becomes.iter().filter_map(|becomes| becomes.as_ref().err()).collect();
+    let sampled = previewed.becomes.len();
+    let takeover =
+        if sink.start_group.is_some() { previewed.account.takeover_warnings.clone() } else { Vec::new() };
+    let has_warnings = !takeover.is_empty()
+        || !previewed.account.misread.is_empty()
+        || !previewed.account.envelope_warnings.is_empty();
+    let records = match sampled {
+        0 => {
+            let text = [takeover, vec!["no records to sample yet".to_owned(), outlook.way]].concat();
+            return Some(CheckFinding::new("mapping", subject, Ok(text.join("; "))).warning_if(has_warnings));
+        }
+        some => counted(some, "record"),
+    };
+
+    let (known, fields) = previewed.account.fields.unwrap_or((outlook.known, fields));
+    let remarks: Vec<String> = previewed.account.remarks().into_iter().map(|(_, text)| text).collect();
+    let text = match bad.first() {
+        None => {
+            let usage = describe_fields(context, sink, &previewed.account, known, fields);
+            [format!("{records} sampled"), usage, outlook.way].join("; ")
+        }
+        Some(first) => {
+            let count = bad.len();
+            let first = describe_cause(first);
+            format!(
+                "{records} sampled, {count} of them bad ({} shows them); first {first}",
+                command_hints::command("preview")
+            )
+        }
+    };
+    let stops = describe_stop(context, sink, topic, sample, &previewed.becomes).await;
+    let at_the_end = describe_newest_bad_records(context, sink, topic, sample, bad.first().copied()).await;
+
+    // If all records are bad, the mapping does not fit them. A path that no record has is usually misspelled.
+    let writes_nothing = previewed.becomes.iter().flatten().all(Vec::is_empty);
+    let takes_none = writes_nothing && !previewed.account.unmet.is_empty();
+    // A filter that selects rare records often matches none of a sample, which must not block a working sink.
+    let has_wrong_filter = takes_none && !sample.has_stored_offsets();
+    let has_wrong_option =
+        has_wrong_filter || previewed.account.places.iter().any(FieldPathMatch::is_missing);
+    let will_stop = sample.has_waiting() && bad.iter().any(|bad| stops_partition(sink, sample, bad));
+    let rejects_all = bad.len() == sampled && !bad.iter().all(|bad| sample.is_in_dead_letter_range(bad));
+    let cannot_write = stops.is_some() || rejects_all || (will_stop && writes_nothing);
+    let is_wrong = cannot_write || has_wrong_option;
+    let is_doubtful = takes_none || !bad.is_empty() || at_the_end.is_some() || !after_statements.is_empty();
+
+    let if_rare = Vec::from_iter(advice_for_rare_fields(&previewed.account.places));
+    let remarks = [remarks, if_rare, Vec::from_iter(at_the_end), takeover, schemas].concat();
+    let summary = [vec![text], Vec::from_iter(stops)].concat();
+
+    // The line begins with the cause of its verdict.
+    let is_due_to_bad_records = cannot_write || (!bad.is_empty() && !has_wrong_option);
+    let findings = if is_due_to_bad_records { [summary, remarks] } else { [remarks, summary] };
+    let text = [findings.concat(), statements, after_statements].concat().join("; ");
+    Some(
+        CheckFinding::new("mapping", subject, if is_wrong { Err(text) } else { Ok(text) })
+            .warning_if(is_doubtful || has_warnings),
+    )
+}
+
+/// Describes how many of the sampled fields are used, and which of the configured field paths were found.
+fn describe_fields(
+    context: &CommandContext,
+    sink: &SinkSection,
+    account: &Account,
+    known: usize,
+    fields: usize,
+) -> String {
+    let has_columns = context.registry.sink_entry(sink).is_none_or(|entry| entry.has_columns);
+    let used = match &account.unknown_fields_column {
+        _ if !has_columns => "are used".to_owned(),
+        Some(column) => format!("have a column or are kept in {column}"),
+        None => "have a column".to_owned(),
+    };
+    let mut parts = vec![format!("{known} of {fields} fields {used}")];
+
+    let found = account.places.iter().filter(|path| path.found > 0);
+    let mut seen = BTreeSet::new();
+    let found = Vec::from_iter(found.map(ToString::to_string).filter(|text| seen.insert(text.clone())));
+    if !found.is_empty() {
+        parts.push(found.join(", "));
+    }
+    parts.join("; ")
+}
+
+/// What a record would write to each target, which is nothing if it is skipped.
+type RecordOutcome = Result<Vec<(String, Preview)>, BadRecord>;
+
+/// Describes the first partition that would stop at a bad record before it writes anything. `outcomes` are those
+/// of the first records of the sample.
+async fn describe_stop(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+    sample: &TopicSample,
+    outcomes: &[RecordOutcome],
+) -> Option<String> {
+    let is_skipped = |outcome: &RecordOutcome| outcome.as_ref().is_ok_and(Vec::is_empty);
+    let records = sample.records(usize::MAX);
+
+    // A skipped record decides nothing, so the records behind it have to be looked at too.
+    let mut longer = None;
+    if sample.has_waiting() && outcomes.iter().any(is_skipped) && outcomes.len() < records.len() {
+        longer = sample::previewed(context, sink, topic, records.clone()).await.ok();
+    }
+    let outcomes = longer.as_ref().map_or(outcomes, |(_, previewed)| &previewed.becomes);
+
+    let mut decided = BTreeSet::new();
+    let bad = records
+        .iter()
+        .zip(outcomes)
+        .filter(|(record, outcome)| !is_skipped(outcome) && decided.insert(record.partition()))
+        .filter_map(|(_, outcome)| outcome.as_ref().err())
+        .find(|bad| stops_partition(sink, sample, bad) && sample.has_certain_start(&bad.place))?;
+
+    let BadRecord { place, offset, .. } = bad;
+    let preview = command_hints::command(format_args!("preview {} {place}@{offset}", sink.name));
+    let skip =
+        command_hints::command(format_args!("skip {} {place} --expect {offset} --reason \"...\"", sink.name));
+    Some(format!(
+        "{place} cannot continue, because its next record is bad ({preview} shows it). Correct the table or \
+         the mapping. If it is only a stray record that may be lost, start the sink anyway unless it runs, \
+         and once the partition has stopped there, drop it with: {skip}"
+    ))
+}
+
+/// Suggests `optional` if no sampled record has the field path of a column.
+fn advice_for_rare_fields(paths: &[FieldPathMatch]) -> Option<String> {
+    let may_be_rare =
+        |path: &FieldPathMatch| path.is_missing() && !path.column.is_empty() && path.option.is_none();
+    paths.iter().any(may_be_rare).then(|| {
+        "if a field is only rare, set optional = true for its column, which then gets NULL from every \
+         record without it"
+            .to_owned()
+    })
+}
+
+/// Looks in a larger sample for the field paths that the next records lack. A path that is found there is rare,
+/// and not misspelled. If that sample cannot be read, the paths are reported as missing.
+async fn find_rare_paths(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+    paths: &mut [FieldPathMatch],
+) -> Option<()> {
+    paths.iter().find(|path| path.is_missing())?;
+    let kafka = &context.config.kafka;
+    let monitor = cluster::monitor(kafka).ok()?;
+    let parts =
+        sample::oldest_and_newest(&monitor, kafka, sink, topic, crate::commands::shared::tables::SAMPLED)
+            .await
+            .ok()??;
+    let records = parts.iter().flat_map(Part::records).collect();
+    let (_, larger) = sample::previewed(context, sink, topic, records).await.ok()?;
+    for (path, again) in paths.iter_mut().zip(larger.account.places) {
+        if path.is_missing() && again.column == path.column && again.found > 0 {
+            *path = again;
+        }
+    }
+    Some(())
+}
+
+fn stops_partition(sink: &SinkSection, sample: &TopicSample, bad: &BadRecord) -> bool {
+    match sink.on_bad_record {
+        _ if sample.is_in_dead_letter_range(bad) => false,
+        OnBadRecord::Stop => true,
+        OnBadRecord::DeadLetter => false,
+        OnBadRecord::Skip => bad.code() == BadRecord::UNKNOWN_SCHEMA && sink.schemas.may_be_hidden(),
+    }
+}
+
+/// Describes a bad record without the advice, which follows the results.
+fn describe_cause(bad: &BadRecord) -> String {
+    format!("{}@{}: {}", bad.place, bad.offset, without_advice(&bad.message))
+}
+
+/// Describes the bad records among the newest ones. They show that a producer has changed what it writes.
+/// The cause of the record that is already `reported` is not repeated.
+async fn describe_newest_bad_records(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+    sample: &TopicSample,
+    reported: Option<&BadRecord>,
+) -> Option<String> {
+    let newest = Some(sample.newest(SAMPLED)).filter(|newest| sample.has_waiting() && !newest.is_empty())?;
+    let count = newest.len();
+    match sample::previewed(context, sink, topic, newest).await {
+        Ok((_, previewed)) => {
+            let bad: Vec<BadRecord> = previewed.becomes.into_iter().filter_map(Result::err).collect();
+            let is_new = |bad: &&BadRecord| {
+                reported.is_none_or(|known| (known.reason, &known.column) != (bad.reason, &bad.column))
+            };
+            let example = describe_cause(bad.iter().find(is_new)?);
+            Some(format!("bad among the newest records: {} of {count}, such as {example}", bad.len()))
+        }
+        Err(error) => Some(format!("the newest records cannot be mapped: {error}")),
+    }
+}
+
+/// Names the schemas with which these records were read.
+fn schemas_used(sink: &SinkSection, records: &[Record<'_>]) -> Option<String> {
+    let frames = records.iter().flat_map(|record| [record.framed_key(), record.framed_value()]);
+    let ids: BTreeSet<_> = frames.filter_map(|framed| Some(framed.ok()??.0)).collect();
+    let named = |id| Some(format!("schema {id} ({})", sink.schemas.known(id)?.language));
+    let used: Vec<String> = ids.into_iter().filter_map(named).collect();
+    (!used.is_empty()).then(|| used.join(", "))
+}

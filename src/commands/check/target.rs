@@ -1,0 +1,270 @@
+//! The part of `check` that examines a sink's database: its connection, tables, mappings and stored offsets.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use oncesink::config::SinkSection;
+use oncesink::entries::TargetCheck;
+use oncesink::internal::store::halts::{HaltKind, IF_RENAMED, UNDO_OR_OWN_GROUP};
+use oncesink::internal::store::{StoredSinkName, StoredState};
+use oncesink::internal::tables::TableWarning;
+use oncesink::internal::{DeliveryGuarantee, TopicIdSupport};
+use oncesink::store::operator_rules::{CommandError, StatusRow, StoreCheckReport};
+use oncesink::{SinkError, command_hints};
+
+use super::capacity::event_id_capacity;
+use super::ddl::DdlCheck;
+use super::records::{SampleExtent, event_ids, ids_shared_by_topics, mapping, read_sample};
+use super::report::{CheckFinding, CheckReport};
+use super::stored_offsets;
+use super::{fields, transactions};
+use crate::commands::{CommandContext, operator_name};
+use crate::exit::CliError;
+
+/// A topic, and the name of the table that it is written to.
+type TopicTarget = (Arc<str>, String);
+
+/// The check of one sink's database.
+pub(super) struct DatabaseCheck<'c> {
+    pub(super) context: &'c CommandContext,
+    pub(super) sink: &'c SinkSection,
+    /// The topics that the sink would read.
+    pub(super) topics: &'c [Arc<str>],
+    /// The topics that match a pattern, but that the sink leaves out because it cannot write them.
+    pub(super) left_out: &'c [Arc<str>],
+    /// Whether the brokers report topic IDs. It is `None` if their check has failed, and no record is read
+    /// then.
+    pub(super) topic_ids: Option<TopicIdSupport>,
+}
+
+/// What the store says about its server and its internal tables.
+struct StoreFacts {
+    report: StoreCheckReport,
+    /// The problem of the offsets table, without the table's name.
+    offsets_problem: Option<String>,
+    advice: TargetCheck,
+}
+
+impl DatabaseCheck<'_> {
+    /// Adds the findings to the report. Returns the guarantee that the sink can give, if it has topics and
+    /// its tables and offsets are usable.
+    pub(super) async fn run(&self, report: &mut CheckReport) -> Result<Option<String>, CliError> {
+        let store = match self.connect().await {
+            Ok(store) => store,
+            Err(problem) => {
+                report.checks.push(CheckFinding::new("target", self.sink.target.shown(), Err(problem)));
+                return Ok(None);
+            }
+        };
+
+        let targets = self.check_tables(&store.report, store.advice, report).await?;
+        let can_read_records = self.topic_ids.is_some();
+        if can_read_records {
+            let writable = if targets.is_some() { self.topics } else { &[] };
+            self.check_mappings(writable, report).await;
+        }
+        if can_read_records && targets.is_some() {
+            self.check_dedupe(report).await;
+        }
+
+        let known_targets = targets.as_deref().unwrap_or_default();
+        let first_offsets_check = report.checks.len();
+        report.checks.push(self.check_offsets(&store.report, store.offsets_problem, known_targets).await);
+        if can_read_records && let Some(kafka) = self.sink.target.cluster() {
+            report.checks.extend(transactions::checklist_for_sink(kafka, self.sink, known_targets).await);
+        }
+
+        if !report.is_ok_since(first_offsets_check) || self.topics.is_empty() {
+            return Ok(None);
+        }
+        Ok(targets.and_then(|targets| self.guarantee(&store.report.offsets, &targets)))
+    }
+
+    async fn connect(&self) -> Result<StoreFacts, String> {
+        let store = self.context.store(self.sink).map_err(|error| error.message)?;
+        let (report, cause) = store.preflight_with_cause().await.map_err(|failure| failure.to_string())?;
+        let advice = store.advice().await.map_err(|failure| failure.to_string())?;
+        Ok(StoreFacts { report, offsets_problem: cause.map(|problem| problem.to_string()), advice })
+    }
+
+    /// Opens the sink, and reports on its server and its tables. Returns the table of each topic, or `None`
+    /// if the sink cannot be opened.
+    async fn check_tables(
+        &self,
+        store: &StoreCheckReport,
+        advice: TargetCheck,
+        report: &mut CheckReport,
+    ) -> Result<Option<Vec<TopicTarget>>, CliError> {
+        let sink = self.sink;
+        let inspected =
+            self.context.registry.connector(sink)?.inspect(sink, self.topics, &operator_name()).await;
+        let sharing = inspected.as_ref().map(|found| found.sharing).unwrap_or_default();
+        report.servers.add(sink, sharing, advice.capacity.clone());
+
+        let mut targets = None;
+        let mut warnings = BTreeSet::new();
+        let verdict = match inspected {
+            Ok(found) => {
+                warnings = found.warnings;
+                Ok(describe_server(store, targets.insert(found.targets)))
+            }
+            Err(SinkError::Failed(failure)) => {
+                Err(SinkError::Failed(failure.of_sink(&sink.name)).to_string())
+            }
+            Err(error) => Err(error.to_string()),
+        };
+
+        let database = sink.target.shown();
+        report.checks.push(CheckFinding::new("target", &database, verdict));
+        // The problems of the store are reported with the offsets.
+        for problem in advice.problems.iter().filter(|problem| !store.problems.contains(problem)) {
+            report.checks.push(CheckFinding::new("target", &database, Err(problem.clone())));
+        }
+        report.checks.extend(CheckFinding::from_advice("target", &database, advice));
+        report.checks.extend(warnings.into_iter().map(table_finding));
+        Ok(targets)
+    }
+
+    /// Checks the mappings of the `writable` topics against their records, and finds the DDL for all topics.
+    async fn check_mappings(&self, writable: &[Arc<str>], report: &mut CheckReport) {
+        let Self { context, sink, .. } = *self;
+        let all_topics = [self.topics, self.left_out].concat();
+        let mut ddl = DdlCheck::begin(context, sink, &all_topics).await;
+        let fields = match &ddl {
+            Some(ddl) => fields::check(context, sink, &*ddl.plan, writable, &mut report.promoted).await,
+            None => CheckReport::default(),
+        };
+
+        let sampled_topics = if ddl.is_some() { &all_topics } else { writable };
+        for topic in sampled_topics {
+            let is_writable = writable.contains(topic);
+            match read_sample(context, sink, topic, SampleExtent::NextAndNewest).await {
+                Ok(Some(sample)) => {
+                    if is_writable {
+                        report.checks.extend(mapping(context, sink, topic, &sample).await);
+                    }
+                    if let Some(ddl) = &mut ddl {
+                        report.checks.extend(ddl.add_topic(topic, &sample).await);
+                    }
+                }
+                Err(error) if is_writable => {
+                    report.checks.push(CheckFinding::new("mapping", &**topic, Err(error.message)));
+                }
+                Ok(None) | Err(_) => {}
+            }
+        }
+
+        if let Some((finding, needed)) = ddl.and_then(DdlCheck::finish) {
+            report.checks.push(finding);
+            report.ddl.push(needed);
+        }
+        report.checks.extend(fields.checks);
+        report.ddl.extend(fields.ddl);
+    }
+
+    async fn check_dedupe(&self, report: &mut CheckReport) {
+        let Self { context, sink, topics, .. } = *self;
+        for topic in topics {
+            report.checks.extend(event_ids(context, sink, topic).await);
+        }
+        report.checks.extend(ids_shared_by_topics(context, sink, topics).await);
+        report.checks.extend(event_id_capacity(context, sink, topics).await);
+    }
+
+    /// Checks the internal tables, and that the stored offsets belong to this sink and its tables.
+    async fn check_offsets(
+        &self,
+        store: &StoreCheckReport,
+        offsets_problem: Option<String>,
+        targets: &[TopicTarget],
+    ) -> CheckFinding {
+        let Self { context, sink, .. } = *self;
+        let finding = |verdict| CheckFinding::new("offsets", &store.offsets, verdict);
+
+        if !store.problems.is_empty() {
+            return finding(Err(offsets_problem.unwrap_or_else(|| store.problems.join("; "))));
+        }
+        if let Some(refusal) = find_renamed_target(context, sink, targets).await {
+            return finding(Err(refusal));
+        }
+
+        let rows = match stored_offsets(context, sink).await {
+            Err(unsupported @ CommandError::Unsupported(_)) => {
+                return finding(Ok(format!("group {}; {unsupported}", sink.group)));
+            }
+            rows => rows.unwrap_or_default(),
+        };
+
+        // Partitions that wait for an operator do not prevent a start, so they are only a warning.
+        let halted = describe_halted(&rows);
+        finding(Ok(format!("group {}{halted}", sink.group))).warning_if(!halted.is_empty())
+    }
+
+    fn guarantee(&self, offsets_table: &str, targets: &[TopicTarget]) -> Option<String> {
+        let tables: Vec<&str> = targets.iter().map(|(_, table)| table.as_str()).collect();
+        let guarantee = DeliveryGuarantee {
+            sink: &self.sink.name,
+            group: &self.sink.group,
+            offsets: offsets_table,
+            targets: &tables,
+            policy: self.sink.on_bad_record,
+            ids: self.topic_ids?,
+        };
+        Some(guarantee.to_string())
+    }
+}
+
+/// Returns a text such as `PostgreSQL 18.1; TLS; role app; orders -> public.orders`.
+fn describe_server(store: &StoreCheckReport, targets: &[TopicTarget]) -> String {
+    let routes: Vec<String> = targets.iter().map(|(topic, table)| format!("{topic} -> {table}")).collect();
+    let encryption = store.encryption.as_ref().map(|method| format!("; {method}")).unwrap_or_default();
+    let role = store.role.as_ref().map(|role| format!("; role {role}")).unwrap_or_default();
+    format!("{}{encryption}{role}; {}", store.server_version, routes.join(", "))
+}
+
+fn table_finding(warning: TableWarning) -> CheckFinding {
+    if warning.fails_check {
+        CheckFinding::new("table", warning.table, Err(warning.message))
+    } else {
+        CheckFinding::new("table", warning.table, Ok(warning.message)).warning_if(!warning.is_note)
+    }
+}
+
+/// Describes the partitions that wait for an operator. The text is empty, or begins with a semicolon.
+fn describe_halted(rows: &[StatusRow]) -> String {
+    let is_paused = |row: &&StatusRow| {
+        HaltKind::of(row.state.as_deref(), row.state_reason.as_deref()) == Some(HaltKind::Paused)
+    };
+    let is_waiting = |row: &&StatusRow| row.is_halted() || row.stored_state() == Some(StoredState::Paused);
+    let paused = rows.iter().filter(is_paused).count();
+    let stopped = rows.iter().filter(is_waiting).count() - paused;
+
+    let describe = |count, state| match count {
+        0 => String::new(),
+        1 => format!("; 1 partition is {state}, see: {}", command_hints::command("status")),
+        more => format!("; {more} partitions are {state}, see: {}", command_hints::command("status")),
+    };
+    describe(stopped, "stopped") + &describe(paused, "paused")
+}
+
+/// Returns an error message if offsets were stored for another sink or target, because a claim would refuse
+/// them.
+async fn find_renamed_target(
+    context: &CommandContext,
+    sink: &SinkSection,
+    targets: &[TopicTarget],
+) -> Option<String> {
+    stored_offsets(context, sink).await.ok()?.into_iter().find_map(|row| {
+        let (topic, target) = targets.iter().find(|(topic, _)| *topic == row.place.topic)?;
+        let configured = StoredSinkName::new(&sink.name, target).to_string();
+        let stored = row.sink.filter(|stored| *stored != configured)?;
+
+        let reset =
+            command_hints::command(format!("reset {} {topic} --to stored --reason \"...\"", sink.name));
+        Some(format!(
+            "the offset of {} belongs to {stored:?}, but this configuration has {configured:?}. \
+             {UNDO_OR_OWN_GROUP}. {IF_RENAMED}, run: {reset}",
+            row.place
+        ))
+    })
+}
