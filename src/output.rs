@@ -89,6 +89,14 @@ pub(crate) fn now_ms() -> i64 {
     i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
 }
 
+/// Returns the bytes as text if they are valid UTF-8, and as hexadecimal digits otherwise.
+pub(crate) fn bytes(bytes: &[u8]) -> String {
+    match std::str::from_utf8(bytes) {
+        Ok(text) => text.to_owned(),
+        Err(_) => bytes.iter().fold("\\x".to_owned(), |digits, byte| format!("{digits}{byte:02x}")),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,7 +4,7 @@ use oncesink::config::SinkSection;
 use oncesink::internal::store::controls::{EventFilter, StoredEvent};
 use serde::Serialize;
 
-use super::pause::unsupported;
+use super::shared::pauses::unsupported;
 use super::{CommandContext, sink_error};
 use crate::exit::{CliError, Exit};
 use crate::output::timestamp;

@@ -1,5 +1,7 @@
 //! The implementations of the subcommands. Each prints one result and returns one exit code.
 //!
+//! Each command has one file or one folder, and imports no other command. What several need is in `shared`.
+//!
 //! Invariant: a command that is refused or fails has changed nothing, and its exit code is not 0. If it
 //! completed a part of its work, it reports which part.
 
@@ -167,6 +169,15 @@ mod sqlite_tests;
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_command_imports_another() {
+        oncesink_test_support::layers::assert_siblings_share_only(
+            env!("CARGO_MANIFEST_DIR"),
+            "commands",
+            "shared",
+        );
+    }
 
     #[test]
     fn offset_moves_are_described() {

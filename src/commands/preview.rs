@@ -14,9 +14,9 @@ use serde_json::value::RawValue;
 use super::CommandContext;
 use super::shared::cluster;
 use super::shared::sample::{self, TopicSample};
-use crate::arguments;
 use crate::exit::{CliError, Exit};
-use crate::partition_selector;
+use crate::output::bytes;
+use crate::{arguments, partition_selector};
 
 /// A record, and what the sink would write for it.
 #[derive(Debug, Serialize)]
@@ -246,14 +246,6 @@ fn show(
         target,
         becomes,
         adds: sums.next().unwrap_or_default(),
-    }
-}
-
-/// Returns the bytes as text if they are valid UTF-8, and as hexadecimal digits otherwise.
-pub(super) fn bytes(bytes: &[u8]) -> String {
-    match std::str::from_utf8(bytes) {
-        Ok(text) => text.to_owned(),
-        Err(_) => bytes.iter().fold("\\x".to_owned(), |digits, byte| format!("{digits}{byte:02x}")),
     }
 }
 

@@ -13,8 +13,8 @@ use oncesink::store::operator_rules::{CommandError, LockedRow, StatusRow, resume
 use oncesink::{TopicPartition, Topics};
 use serde_json::json;
 
-use super::pause::{scopes, unsupported};
 use super::shared::cluster;
+use super::shared::pauses::{scopes, unsupported};
 use super::{
     CommandContext, OffsetMoveJson, label, sink_error, store_result, with_completed_steps, with_sink,
 };

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use oncesink::Topics;
 use oncesink::config::SinkSection;
 use oncesink::internal::TopicIdSupport;
+use oncesink::internal::command_hints::RECOVERING_OFFSETS;
 use oncesink::internal::kafka::{Monitor, MonitorError, TopicState};
+use oncesink::internal::store::copies;
 
 use super::report::CheckFinding;
 use super::stored_offsets;
 use crate::commands::CommandContext;
-use crate::commands::reset::other_log::describe_other_cluster;
 use crate::commands::shared::cluster::StoredTopicStatus;
 use crate::commands::shared::{cluster, obstacles};
 use crate::output::counted;
@@ -164,4 +165,42 @@ pub(super) async fn check_registry(context: &CommandContext) -> Vec<CheckFinding
         });
     }
     findings
+}
+
+/// Returns the message of `check` if the offsets of one of these topics belong to another cluster, or
+/// have been moved to a copy with another name.
+pub(super) async fn describe_other_cluster(
+    context: &CommandContext,
+    sink: &SinkSection,
+    cluster_id: &str,
+    topics: &[Arc<str>],
+) -> Option<String> {
+    // The check of the database reports why the offsets cannot be read.
+    let store = context.store(sink).ok()?;
+    // The counts are read first, so that a first claim in between does not look like missing offsets.
+    let counts = match store.controls() {
+        Some(_) => store.recorded(topics).await.ok()?,
+        None => Vec::new(),
+    };
+    let stored = store.group_identities().await.ok()?;
+
+    let foreign =
+        stored.iter().find(|row| row.is_of_other_cluster(cluster_id) && topics.contains(&row.place.topic));
+    if let Some(row) = foreign {
+        let topic = &row.place.topic;
+        return Some(format!(
+            "topic {topic}: its stored offsets belong to another Kafka cluster ({}, not {cluster_id}). {}",
+            row.cluster_id.as_deref()?,
+            copies::advice(&sink.name, topic)
+        ));
+    }
+
+    let (topic, _) = topics.iter().zip(counts).find(|(topic, count)| {
+        count.is_some_and(|count| count > 0) && stored.iter().all(|row| row.place.topic != **topic)
+    })?;
+    Some(format!(
+        "topic {topic}: its stored offsets were moved to a copy, or were deleted. If they were lost, see \
+         {RECOVERING_OFFSETS}. {}",
+        copies::advice_without_offsets(&sink.name, topic)
+    ))
 }

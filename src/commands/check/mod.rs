@@ -10,7 +10,7 @@ mod ddl;
 mod fields;
 mod kafka;
 mod records;
-pub(super) mod relay;
+mod relay;
 mod report;
 mod target;
 mod transactions;
@@ -32,9 +32,6 @@ use super::shared::{cluster, group_conflict};
 use super::{CommandContext, operator_name};
 use crate::exit::{CliError, Exit};
 use crate::terminal::Terminal;
-
-/// The number of records that are sampled from each topic.
-pub(super) const SAMPLED: usize = 20;
 
 /// The result of the checks that `run` performs before it reads a record.
 type StartupResult = Result<StartupCheckReport, Failure>;

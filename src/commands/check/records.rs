@@ -8,11 +8,10 @@ use oncesink::internal::offline::without_advice;
 use oncesink::plan::{Account, FieldPathMatch, Preview};
 use oncesink::{BadRecord, Class, Part, Record, SinkError, command_hints};
 
-use super::SAMPLED;
 use super::report::CheckFinding;
 use crate::commands::CommandContext;
 use crate::commands::shared::cluster;
-use crate::commands::shared::sample::{self, TopicSample};
+use crate::commands::shared::sample::{self, SAMPLED, TopicSample};
 use crate::exit::CliError;
 use crate::output::counted;
 

@@ -2,18 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use oncesink::Class;
 use oncesink::config::{OnBadRecord, RelaySection, SinkSection};
 use oncesink::internal::relay::{promise, transactional_id};
-use oncesink::internal::store::SessionSharing;
-use oncesink::internal::store::StoredState;
+use oncesink::internal::store::{SessionSharing, StoredState};
 use oncesink::relay::OutboxSnapshot;
 
 use super::connections::ServerUsers;
+use super::kafka::describe_other_cluster;
 use super::report::{CheckFinding, CheckReport};
 use super::transactions;
 use crate::commands::CommandContext;
-use crate::commands::reset::other_log::describe_other_cluster;
 use crate::commands::shared::cluster::{self, StoredTopicStatus};
 use crate::commands::shared::obstacles;
 use crate::commands::shared::relay::{OutboxBacklog, ledger_topic};
@@ -22,14 +20,14 @@ use crate::exit::CliError;
 /// The number of outbox events that are sampled.
 const SAMPLED: usize = 1000;
 
-pub(crate) async fn check(
+pub(super) async fn check(
     context: &CommandContext,
     sink: &SinkSection,
     relay: &RelaySection,
     servers: &mut ServerUsers,
 ) -> Result<CheckReport, CliError> {
     let (mut found, database) = (CheckReport::default(), sink.target.shown());
-    let ledger = ledger(context, sink).await;
+    let ledger = obstacles::ledger(context, sink).await;
     let mut topics: BTreeSet<String> = relay.topic.fixed().into_iter().collect();
     found.checks.push(CheckFinding::new(
         "ledger",
@@ -80,21 +78,6 @@ pub(crate) async fn check(
         found.guarantees.push(promise(relay, &outbox.table));
     }
     Ok(found)
-}
-
-/// Checks that the relay can use its ledger topic and its consumer group.
-pub(crate) async fn ledger(context: &CommandContext, sink: &SinkSection) -> Result<(), String> {
-    let (kafka, relay) = (&context.config.kafka, context.relay(sink).map_err(|failed| failed.message)?);
-    let head = relay.ledger_head().await.map_err(|failure| failure.to_string())?;
-    // If the outbox cannot be read, the outbox check reports that, and ownership is not checked.
-    if relay.inspect(1).await.is_ok()
-        && let Err(failure) = relay.owns(&head).await
-        && failure.class == Class::Fatal
-    {
-        return Err(failure.to_string());
-    }
-    let monitor = cluster::monitor(kafka).map_err(|failed| failed.message)?;
-    obstacles::group(&monitor, kafka, sink).await.map_or(Ok(()), Err)
 }
 
 /// Checks the internal tables, and the state in the offsets row of the ledger topic.

@@ -9,7 +9,7 @@ mod group;
 mod replica;
 pub(crate) mod topics;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use oncesink::command_hints::{self, command};
 use oncesink::config::{Config, Environment, SinkSection, SupportedKindsAndProperties};
@@ -20,6 +20,7 @@ use self::create::DdlScript;
 use self::files::{ExistingInitFiles, NewFilesGuard};
 use self::replica::ExistingCopies;
 use self::topics::SampledTopic;
+use super::shared::new_file::tables_beside;
 use super::shared::target_option::{PASSWORD, TargetOption};
 use crate::exit::{CliError, Exit};
 use crate::options::schema;
@@ -73,11 +74,6 @@ pub(crate) struct InitArgs {
     /// changes
     #[arg(long)]
     create: bool,
-}
-
-/// Returns the path of the SQL file with the table definitions that belongs to a configuration file.
-pub(crate) fn tables_beside(config: &Path) -> PathBuf {
-    config.with_extension("sql")
 }
 
 pub(crate) fn run(

@@ -4,7 +4,7 @@
 //! the store applies each plan's [`ResetGuards`] to the offsets that it has locked.
 
 mod copy;
-pub(crate) mod other_log;
+mod other_log;
 mod prompt;
 pub(crate) mod rows;
 mod warnings;
@@ -151,7 +151,7 @@ pub(crate) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
         lines.extend(found.iter().filter_map(|warning| prompt.result_line(warning)));
         warnings.extend(found);
         if !reset.dry_run {
-            let paused = super::pause::still_paused(context, sink, &moves).await;
+            let paused = super::shared::pauses::still_paused(context, sink, &moves).await;
             lines.extend(paused.map_err(|failed| with_completed_steps(&lines, failed))?);
         }
         if place.partition.is_none() && !reset.dry_run {

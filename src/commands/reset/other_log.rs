@@ -3,14 +3,12 @@
 //! A copy has records that are already written, and any other log gives the same offsets to other records.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use oncesink::config::SinkSection;
-use oncesink::internal::command_hints::RECOVERING_OFFSETS;
 use oncesink::internal::kafka::{Monitor, PartitionBounds};
 use oncesink::internal::store::controls::EventFilter;
-use oncesink::internal::store::copies::{self, is_mirrored_name};
+use oncesink::internal::store::copies::is_mirrored_name;
 use oncesink::internal::store::events::EventKind;
 use oncesink::internal::store::{StoredIdentity, StoredSinkName};
 use oncesink::letters::{DeadLetterFilter, NEW};
@@ -96,44 +94,6 @@ pub(super) fn warn_about_originals(sink: &SinkSection, topic: &TopicIdentity, st
             topic.name
         ));
     }
-}
-
-/// Returns the message of `check` if the offsets of one of these topics belong to another cluster, or
-/// have been moved to a copy with another name.
-pub(crate) async fn describe_other_cluster(
-    context: &CommandContext,
-    sink: &SinkSection,
-    cluster_id: &str,
-    topics: &[Arc<str>],
-) -> Option<String> {
-    // The check of the database reports why the offsets cannot be read.
-    let store = context.store(sink).ok()?;
-    // The counts are read first, so that a first claim in between does not look like missing offsets.
-    let counts = match store.controls() {
-        Some(_) => store.recorded(topics).await.ok()?,
-        None => Vec::new(),
-    };
-    let stored = store.group_identities().await.ok()?;
-
-    let foreign =
-        stored.iter().find(|row| row.is_of_other_cluster(cluster_id) && topics.contains(&row.place.topic));
-    if let Some(row) = foreign {
-        let topic = &row.place.topic;
-        return Some(format!(
-            "topic {topic}: its stored offsets belong to another Kafka cluster ({}, not {cluster_id}). {}",
-            row.cluster_id.as_deref()?,
-            copies::advice(&sink.name, topic)
-        ));
-    }
-
-    let (topic, _) = topics.iter().zip(counts).find(|(topic, count)| {
-        count.is_some_and(|count| count > 0) && stored.iter().all(|row| row.place.topic != **topic)
-    })?;
-    Some(format!(
-        "topic {topic}: its stored offsets were moved to a copy, or were deleted. If they were lost, see \
-         {RECOVERING_OFFSETS}. {}",
-        copies::advice_without_offsets(&sink.name, topic)
-    ))
 }
 
 /// Returns the time from which `dedupe` recognizes written records in a copy, or `None` if that is not

@@ -5,6 +5,7 @@ pub(crate) mod duplicates;
 pub(crate) mod group_conflict;
 pub(crate) mod new_file;
 pub(crate) mod obstacles;
+pub(crate) mod pauses;
 pub(crate) mod relay;
 pub(crate) mod sample;
 pub(crate) mod tables;

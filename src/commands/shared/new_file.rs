@@ -1,4 +1,4 @@
-//! Chooses the configuration file that `init` or `import` writes.
+//! Chooses the configuration file that `init` or `import` writes, and the SQL file beside it.
 
 use std::path::{Path, PathBuf};
 
@@ -32,4 +32,9 @@ pub(crate) fn check_conflicts(config: &Path, path: &Path, text: &str) -> Result<
     ConfigFiles::check_addition(config, path, text).map_err(|error| {
         CliError::configuration(format!("the directory would be invalid, so nothing was written:\n{error}"))
     })
+}
+
+/// Returns the path of the SQL file with the table definitions that belongs to a configuration file.
+pub(crate) fn tables_beside(config: &Path) -> PathBuf {
+    config.with_extension("sql")
 }

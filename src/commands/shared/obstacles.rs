@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::internal::kafka::{Monitor, TopicState};
-use oncesink::{SinkError, Topics};
+use oncesink::{Class, SinkError, Topics};
 
 use super::{cluster, group_conflict};
 use crate::commands::{CommandContext, operator_name};
@@ -23,9 +23,7 @@ pub(crate) async fn find(
     let names = Topics::parse(&sink.topics).map(|topics| topics.names().to_vec()).unwrap_or_default();
     let mut found = match kafka_error {
         Some(kafka_error) => vec![kafka_error],
-        None if sink.relay().is_some() => {
-            crate::commands::check::relay::ledger(context, sink).await.err().into_iter().collect()
-        }
+        None if sink.relay().is_some() => ledger(context, sink).await.err().into_iter().collect(),
         None => in_kafka(context, sink, &names).await.unwrap_or_else(|failed| vec![failed.message]),
     };
     found.extend(target(context, sink, &names).await);
@@ -81,4 +79,19 @@ async fn target(context: &CommandContext, sink: &SinkSection, topics: &[Arc<str>
         Err(SinkError::Failed(failure)) => Some(failure.of_sink(&sink.name).to_string()),
         Err(bad) => Some(bad.to_string()),
     }
+}
+
+/// Checks that the relay can use its ledger topic and its consumer group.
+pub(crate) async fn ledger(context: &CommandContext, sink: &SinkSection) -> Result<(), String> {
+    let (kafka, relay) = (&context.config.kafka, context.relay(sink).map_err(|failed| failed.message)?);
+    let head = relay.ledger_head().await.map_err(|failure| failure.to_string())?;
+    // If the outbox cannot be read, the outbox check reports that, and ownership is not checked.
+    if relay.inspect(1).await.is_ok()
+        && let Err(failure) = relay.owns(&head).await
+        && failure.class == Class::Fatal
+    {
+        return Err(failure.to_string());
+    }
+    let monitor = cluster::monitor(kafka).map_err(|failed| failed.message)?;
+    group(&monitor, kafka, sink).await.map_or(Ok(()), Err)
 }

@@ -19,6 +19,9 @@ use crate::exit::CliError;
 use crate::output::counted;
 use crate::registry::{SampledRecords, TopicPreview};
 
+/// The number of records that `check` samples from each topic.
+pub(crate) const SAMPLED: usize = 20;
+
 /// The fewest offsets that are read before the end of a partition. Transaction markers take up some of them.
 const TAIL_MIN: usize = 20;
 
@@ -299,7 +302,7 @@ pub(crate) async fn oldest_and_newest(
 ) -> Result<Option<Vec<Part>>, CliError> {
     let Some((_, mut partitions)) = partitions(monitor, kafka, topic).await? else { return Ok(None) };
     partitions.retain(|(_, ends)| ends.log_start < ends.last_stable);
-    let each = limit.div_ceil(partitions.len().max(1)).max(crate::commands::check::SAMPLED);
+    let each = limit.div_ceil(partitions.len().max(1)).max(SAMPLED);
     let failed = |error| cluster::kafka_error(kafka, &error);
     let mut parts = monitor.first_records(&sink.group, &partitions, each).await.map_err(failed)?;
     for (place, ends) in &mut partitions {

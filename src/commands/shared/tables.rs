@@ -153,7 +153,7 @@ pub(crate) async fn check_pending_statements(
     }
 
     // Sample the newest records too, because a new schema, or the first one, appears there.
-    let (kafka, sampled) = (&context.config.kafka, crate::commands::check::SAMPLED);
+    let (kafka, sampled) = (&context.config.kafka, sample::SAMPLED);
     let oldest_and_newest = async {
         let parts = sample::oldest_and_newest(&cluster::monitor(kafka)?, kafka, sink, topic, sampled).await?;
         previewed(context, sink, topic, &parts.unwrap_or_default()).await

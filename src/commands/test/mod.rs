@@ -85,7 +85,8 @@ pub(crate) fn run(
     let dialect = registry.offline(sink)?.dialect();
     oncesink::plan::check_schema_files(&sink.schemas).map_err(CliError::configuration)?;
 
-    let beside_sink = || super::init::tables_beside(files.file_of_sink(&sink.name).unwrap_or(path));
+    let beside_sink =
+        || super::shared::new_file::tables_beside(files.file_of_sink(&sink.name).unwrap_or(path));
     let sql = test.tables.clone().unwrap_or_else(beside_sink);
     let tables = offline::tables(&json_file::text(&sql, "--tables")?, &sql.display().to_string(), dialect)
         .map_err(CliError::configuration)?;

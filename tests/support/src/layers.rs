@@ -1,4 +1,4 @@
-//! Checks that no module of a crate refers to a layer above its own.
+//! Checks that no module of a crate refers to a layer above its own, or to a sibling that it should not know.
 //!
 //! A layer is a set of top-level modules. The check reads the source text, including the tests. It follows
 //! grouped imports, `super::` and the re-exports of `lib.rs`.
@@ -207,6 +207,54 @@ pub fn assert_imports_point_downwards(package: &str, layers: &[&[&str]]) {
     }
 
     assert!(upward.is_empty(), "move these items down, or their users up:\n{}", upward.join("\n"));
+}
+
+/// Returns the paths in a module that lead to one of `siblings`, which are other children of its top-level
+/// module.
+fn paths_to_siblings(module: &[&str], source: &str, siblings: &[&str]) -> Vec<String> {
+    let is_sibling = |path: &Vec<&str>| match path[..] {
+        [parent, child, ..] => parent == module[0] && child != module[1] && siblings.contains(&child),
+        _ => false,
+    };
+
+    references(module, source).into_iter().filter(is_sibling).map(|path| path.join("::")).collect()
+}
+
+/// Panics if a child of the top-level module `parent` imports from another child than `shared`. A child whose
+/// name ends with `_tests` may import from all.
+pub fn assert_siblings_share_only(package: &str, parent: &str, shared: &str) {
+    let mut modules = Vec::new();
+    read_modules(&Path::new(package).join("src").join(parent), &[parent.to_owned()], &mut modules);
+    modules.retain(|(module, _)| module.get(1).is_some_and(|child| !child.ends_with("_tests")));
+
+    let children = modules.iter().map(|(module, _)| module[1].as_str());
+    let siblings = Vec::from_iter(children.filter(|child| *child != shared));
+    assert!(!siblings.is_empty(), "no module of {parent} was read");
+
+    let mut found = Vec::new();
+    for (module, source) in &modules {
+        let module: Vec<&str> = module.iter().map(String::as_str).collect();
+        for path in paths_to_siblings(&module, source, &siblings) {
+            found.push(format!("{} uses crate::{path}", module.join("::")));
+        }
+    }
+
+    assert!(found.is_empty(), "move these items to {parent}::{shared}:\n{}", found.join("\n"));
+}
+
+#[test]
+fn a_reference_to_a_sibling_is_detected() {
+    let cases: [(&str, &[&str]); 4] = [
+        ("use crate::commands::reset::rows::Plan;", &["commands::reset::rows::Plan"]),
+        ("fn f() { super::super::reset::run(); }", &["commands::reset::run"]),
+        ("use crate::commands::{Context, reset, shared::cluster};", &["commands::reset"]),
+        ("use super::report::Finding; use crate::commands::check::run; use crate::other::reset;", &[]),
+    ];
+
+    for (source, expected) in cases {
+        let found = paths_to_siblings(&["commands", "check", "kafka"], source, &["check", "reset"]);
+        assert_eq!(found, expected, "{source}");
+    }
 }
 
 #[test]

@@ -112,7 +112,7 @@ pub(super) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
             lines.push(with_sink(&sink.name, &pair.copy.name, &format!("{}{renamed}", moved_line(moved))));
         }
         if !reset.dry_run {
-            let paused = crate::commands::pause::still_paused(context, sink, &moves).await;
+            let paused = crate::commands::shared::pauses::still_paused(context, sink, &moves).await;
             lines.extend(paused.map_err(|failed| with_completed_steps(&lines, failed))?);
         }
         warnings.extend(positions.warnings);
@@ -176,7 +176,7 @@ async fn plan(
 ) -> Result<(Positions, Vec<OffsetMove>), CliError> {
     let Pairing { context, sink, cluster, stored, reset, .. } = *pairing;
     // The move would end this stop, and the sink would write those rows again.
-    if let Some(row) = pair.rows.iter().find(|row| crate::commands::pause::has_stray_commit(row))
+    if let Some(row) = pair.rows.iter().find(|row| crate::commands::shared::pauses::has_stray_commit(row))
         && !reset.write_again
     {
         let reason = format!(

@@ -6,9 +6,9 @@ use oncesink::config::{RelaySection, SinkSection};
 use oncesink::relay::{Event, OutboxSnapshot};
 use serde::Serialize;
 
-use crate::commands::preview::bytes;
 use crate::commands::{CommandContext, sink_error};
 use crate::exit::CliError;
+use crate::output::bytes;
 
 /// The number and the age of the events that are waiting in a relay's outbox.
 #[derive(Debug, Serialize)]
@@ -21,7 +21,7 @@ pub(crate) struct OutboxBacklog {
 }
 
 impl OutboxBacklog {
-    pub(super) fn new(sink: &SinkSection, OutboxSnapshot { table, backlog, .. }: &OutboxSnapshot) -> Self {
+    pub(crate) fn new(sink: &SinkSection, OutboxSnapshot { table, backlog, .. }: &OutboxSnapshot) -> Self {
         Self {
             relay: sink.name.clone(),
             outbox: table.clone(),
