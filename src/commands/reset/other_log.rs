@@ -18,8 +18,8 @@ use oncesink::store::operator_rules::{CommandError, OffsetMove, StatusRow};
 use oncesink::{TopicPartition, command_hints};
 
 use super::copy::offsets_since;
-use super::holds_rows;
 use super::prompt::warn;
+use super::refusals::holds_rows;
 use crate::commands::shared::cluster;
 use crate::commands::{CommandContext, label, sink_error, store_result};
 use crate::exit::CliError;

@@ -9,9 +9,9 @@ use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::CommandError;
 use oncesink::{TopicPartition, command_hints};
 
-use super::holds_rows;
 use super::other_log::StoredOffsets;
 use super::prompt::warn;
+use super::refusals::holds_rows;
 use crate::commands::CommandContext;
 use crate::commands::shared::duplicates::is_for_earlier_topic;
 use crate::registry::AnyStore;

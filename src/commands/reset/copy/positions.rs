@@ -15,7 +15,7 @@ use super::search::{self, Log, StoredPosition};
 use super::seek::{Strategy, first_since};
 use super::topics::TopicPair;
 use crate::commands::reset::other_log::StoredOffsets;
-use crate::commands::reset::require_topic;
+use crate::commands::reset::place::require_topic;
 use crate::commands::shared::duplicates;
 use crate::exit::CliError;
 use crate::output::counted;

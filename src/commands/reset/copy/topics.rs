@@ -15,7 +15,7 @@ use super::refusal;
 use crate::arguments::ResetArgs;
 use crate::commands::CommandContext;
 use crate::commands::reset::other_log::StoredOffsets;
-use crate::commands::reset::{identity, require_topic};
+use crate::commands::reset::place::{identity, require_topic};
 use crate::commands::shared::duplicates;
 use crate::exit::{CliError, Exit};
 

@@ -1,0 +1,232 @@
+//! Plans a whole `reset` without changing anything, and then carries it out.
+//!
+//! A sink may commit at any time. The stored offsets are therefore read before Kafka's ends and the target, and
+//! the store applies the guards of each place to the offsets that it has locked.
+
+use std::collections::BTreeSet;
+
+use oncesink::config::SinkSection;
+use oncesink::internal::kafka::Monitor;
+use oncesink::internal::offsets::undo::ResetOutcome;
+use oncesink::internal::store::StoredSinkName;
+use oncesink::position::StartPolicy;
+use oncesink::store::TopicIdentity;
+use oncesink::store::operator_rules::{CommandError, ResetRequest};
+
+use super::other_log::{StoredOffsets, warn_about_originals};
+use super::place::{PlannedReset, policy};
+use super::prompt::DeletionPrompt;
+use super::refusals::{refuse_collisions, refuse_duplicates, refuse_other_cluster};
+use super::report::ResetReport;
+use super::rows::{self, PlannedDeletion};
+use super::warnings::Reload;
+use crate::arguments::{ResetArgs, ResetPosition};
+use crate::commands::shared::{cluster, pauses, tables};
+use crate::commands::{CommandContext, store_result, with_sink};
+use crate::exit::CliError;
+use crate::partition_selector::PartitionSelector;
+use crate::registry::AnyStore;
+
+/// A reset that has passed its checks.
+pub(super) struct ResetPlan<'c> {
+    context: &'c CommandContext,
+    arguments: &'c ResetArgs,
+    sink: &'c SinkSection,
+    store: Box<dyn AnyStore>,
+    cluster_id: String,
+    target: ResetPosition,
+    resets: Vec<PlannedReset>,
+    /// With `--delete-rows`, the deletion for each of `resets`. It is empty otherwise.
+    deletions: Vec<PlannedDeletion<'c>>,
+    /// With `--to stored`, the lines that describe the new names.
+    renames: Vec<String>,
+}
+
+impl<'c> ResetPlan<'c> {
+    /// Finds the new offsets, and refuses a reset that needs more consent than the arguments give.
+    pub(super) async fn new(
+        context: &'c CommandContext,
+        arguments: &'c ResetArgs,
+        sink: &'c SinkSection,
+        places: Vec<PartitionSelector>,
+    ) -> Result<Self, CliError> {
+        let kafka = &context.config.kafka;
+        let monitor = cluster::monitor(kafka)?;
+        let cluster_id = monitor.cluster_id().await.map_err(|error| cluster::kafka_error(kafka, &error))?;
+        let store = context.store(sink)?;
+        let stored = StoredOffsets::read(sink, &*store, &cluster_id).await?;
+
+        let target = arguments.to.unwrap_or(ResetPosition::Policy(sink.start));
+        let mut resets = Vec::new();
+        for place in places {
+            resets.push(PlannedReset::new(context, &monitor, sink, place, target).await?);
+        }
+
+        let mut plan = Self {
+            context,
+            arguments,
+            sink,
+            store,
+            cluster_id,
+            target,
+            resets,
+            deletions: Vec::new(),
+            renames: Vec::new(),
+        };
+        if arguments.delete_rows {
+            plan.plan_deletions(&stored).await?;
+        } else if target == ResetPosition::Stored {
+            plan.plan_renames(&stored)?;
+        } else {
+            plan.check_moves(&monitor, &stored).await?;
+        }
+
+        plan.set_guards(&stored);
+        Ok(plan)
+    }
+
+    async fn plan_deletions(&mut self, stored: &StoredOffsets) -> Result<(), CliError> {
+        let deleter = rows::deleter(self.context, self.sink)?;
+
+        for planned in &mut self.resets {
+            self.deletions
+                .push(PlannedDeletion::new(deleter, self.sink, &planned.topic, &stored.rows).await?);
+            if matches!(self.target, ResetPosition::Policy(StartPolicy::Timestamp(_))) {
+                planned.never_forward(&stored.rows);
+            }
+        }
+        Ok(())
+    }
+
+    fn plan_renames(&mut self, stored: &StoredOffsets) -> Result<(), CliError> {
+        refuse_other_cluster(self.sink, &self.resets, stored)?;
+
+        for planned in &self.resets {
+            self.renames.extend(rename_lines(self.sink, &planned.topic, stored));
+        }
+        Ok(())
+    }
+
+    /// Refuses moves that would harm the existing rows, and warns about those that might.
+    async fn check_moves(&self, monitor: &Monitor, stored: &StoredOffsets) -> Result<(), CliError> {
+        let Self { context, arguments, sink, target, .. } = *self;
+
+        if !arguments.write_again {
+            refuse_duplicates(context, sink, monitor, &self.resets, target, stored).await?;
+        }
+        if !arguments.reuse_offsets && sink.relay().is_none() {
+            refuse_collisions(context, sink, &self.resets, stored).await?;
+        }
+
+        for planned in &self.resets {
+            warn_about_originals(sink, &planned.topic, stored);
+            if target != ResetPosition::Policy(StartPolicy::Latest) {
+                let reload = Reload::new(&planned.topic, &planned.partitions, &planned.to, stored);
+                reload.warn_about_event_ids(context, sink, arguments.write_again).await;
+                reload.warn_about_replayed_letters(&*self.store).await;
+            }
+        }
+        Ok(())
+    }
+
+    fn set_guards(&mut self, stored: &StoredOffsets) {
+        let has_consent = self.arguments.write_again || self.arguments.delete_rows;
+        // A custom store cannot record a topic of which only one partition has an offset.
+        let records_topics = self.store.controls().is_some() || self.sink.target.cluster().is_some();
+
+        for planned in &mut self.resets {
+            planned.guards = planned.choose_guards(stored, self.target, has_consent);
+            if records_topics {
+                planned.guards.set_partition_count(planned.partition_count);
+            }
+        }
+    }
+
+    /// Returns what each deletion would do now. It changes nothing.
+    pub(super) async fn preview_deletions(&self) -> Result<Vec<ResetOutcome>, CliError> {
+        let mut outcomes = Vec::new();
+        for (planned, deletion) in self.resets.iter().zip(&self.deletions) {
+            outcomes.push(store_result(self.sink, self.delete(planned, deletion, None).await)?);
+        }
+        Ok(outcomes)
+    }
+
+    /// Resets one place after another. An error names the places that have been reset before it.
+    pub(super) async fn apply(self, prompt: &DeletionPrompt) -> Result<ResetReport<'c>, CliError> {
+        let Self { context, arguments, sink, .. } = self;
+        let mut report = ResetReport::new(sink, arguments);
+
+        for (nth, planned) in self.resets.iter().enumerate() {
+            let outcome = match self.deletions.get(nth) {
+                Some(deletion) => {
+                    self.delete(planned, deletion, (!arguments.dry_run).then_some(prompt)).await
+                }
+                None => self.move_offsets(planned).await,
+            };
+            let outcome = store_result(sink, outcome).map_err(|failed| report.with_progress(failed))?;
+            report.add_outcome(&planned.place.topic, &outcome, prompt);
+            if arguments.dry_run {
+                continue;
+            }
+
+            let paused = pauses::still_paused(context, sink, &outcome.moves).await;
+            report.add_lines(paused.map_err(|failed| report.with_progress(failed))?);
+
+            if planned.place.partition.is_none() {
+                let forgotten = tables::forget_dropped(context, sink, &planned.place.topic).await;
+                report.add_lines(forgotten.map_err(|failed| report.with_progress(failed))?);
+            }
+        }
+
+        report.add_lines(self.renames);
+        Ok(report)
+    }
+
+    /// Moves the offsets of a place back, and deletes their rows. Without a prompt, this is a dry run.
+    async fn delete(
+        &self,
+        planned: &PlannedReset,
+        deletion: &PlannedDeletion<'_>,
+        prompt: Option<&DeletionPrompt>,
+    ) -> Result<ResetOutcome, CommandError> {
+        let request = self.request(planned);
+        let moves = planned.planned_moves(&*self.store, &self.sink.group, Some(&request.to)).await?;
+
+        deletion.run(self.context, self.arguments, &request, moves, &planned.ends, prompt).await
+    }
+
+    /// Resets the offsets of a place, and leaves its rows alone.
+    async fn move_offsets(&self, planned: &PlannedReset) -> Result<ResetOutcome, CommandError> {
+        let group = &self.sink.group;
+        let request = self.request(planned);
+        let keeps_offsets = self.target == ResetPosition::Stored;
+
+        let moves = if self.arguments.dry_run {
+            planned.planned_moves(&*self.store, group, (!keeps_offsets).then_some(&request.to)).await?
+        } else if keeps_offsets {
+            self.store.take_over(group, request.topic, request.cluster_id, request.reason).await?
+        } else {
+            self.store.reset(group, &request, &planned.guards).await?
+        };
+        Ok(ResetOutcome { moves, ..ResetOutcome::default() })
+    }
+
+    fn request<'r>(&'r self, planned: &'r PlannedReset) -> ResetRequest<'r> {
+        ResetRequest {
+            topic: &planned.topic,
+            cluster_id: &self.cluster_id,
+            to: planned.reset_to(self.arguments.expect, policy(self.target, self.sink.start)),
+            reason: self.arguments.reason.as_deref().unwrap_or_default(),
+        }
+    }
+}
+
+/// Describes how `--to stored` changes the sink and the table that the offsets of a topic belong to.
+fn rename_lines(sink: &SinkSection, topic: &TopicIdentity, stored: &StoredOffsets) -> BTreeSet<String> {
+    let new = StoredSinkName::without_name(&topic.target, &sink.name);
+    let old = stored.rows_of(&topic.name).filter_map(|row| row.sink.as_deref());
+    old.map(|old| StoredSinkName::without_name(old, &sink.name))
+        .filter(|old| *old != new)
+        .map(|old| with_sink(&sink.name, &topic.name, &format!("{}: from {old} to {new}", topic.name)))
+        .collect()
+}
