@@ -325,9 +325,10 @@ fn partition_status(
     let has_owner = stored.is_unnamed || members.is_some_and(|members| members.owner(partition).is_some());
     let limit = used_by.stalled_after()
         + stored.section.as_ref().map_or(Duration::ZERO, |section| section.batch.linger);
-    let running =
-        row.filter(|row| has_records && has_owner && row.stored_state() == Some(StoredState::Running));
-    let stalled_for = running.map(|row| clock.waited(row)).filter(|waited| *waited >= limit);
+    let should_commit =
+        |row: &&StatusRow| has_records && has_owner && row.stored_state() == Some(StoredState::Running);
+    let stalled_for =
+        row.filter(should_commit).map(|row| clock.waited(row)).filter(|waited| *waited >= limit);
 
     // An open transaction can be the cause of the lag only if no record is readable.
     let uncommitted =
@@ -353,18 +354,20 @@ fn partition_status(
         ends,
         group: members,
         stalled_for,
-        can_dead_letter: stored.kind == GroupKind::Sink
-            && !stored.lacks_controls
-            && stored.section.as_ref().is_none_or(|section| section.target.cluster().is_none()),
+        can_dead_letter: can_dead_letter(stored),
         ..*facts
     });
-    if !found.is_wanted && (used_by == SnapshotUse::Page || row.is_none()) {
+
+    // Only `status` shows the stored rows of a topic that the sink does not read any more.
+    let shows_retired = used_by == SnapshotUse::Command && row.is_some();
+    if !found.is_wanted && !shows_retired {
         return None;
     }
 
     let level = match stored.kind {
         GroupKind::Consumer => {
-            adapt_to_consumer(&mut found, stalled_for, stored.is_unnamed && ends.is_some())
+            let lacks_only_group = stored.is_unnamed && ends.is_some();
+            adapt_to_consumer(&mut found, stalled_for, lacks_only_group)
         }
         _ => Severity::of(found.state),
     };
@@ -372,11 +375,14 @@ fn partition_status(
         adapt_to_other_file(&mut found);
     }
 
-    let is_open = ends.is_some_and(|ends| ends.last_stable < ends.high_watermark) && found.lag > Some(0);
-    let waited = match (&unread, next) {
-        (None, _) | (_, Some(NextRecord::Nothing)) if is_open => uncommitted_age,
-        (None, _) | (_, Some(NextRecord::Nothing)) => Some(Duration::ZERO),
-        _ => record_age(next, clock.now_ms),
+    let has_open_transaction = ends.is_some_and(|ends| ends.last_stable < ends.high_watermark);
+    let has_nothing_to_read = unread.is_none() || next == Some(NextRecord::Nothing);
+    let waited = if !has_nothing_to_read {
+        record_age(next, clock.now_ms)
+    } else if has_open_transaction && found.lag > Some(0) {
+        uncommitted_age
+    } else {
+        Some(Duration::ZERO)
     };
     let lag_seconds = found.lag.and(waited).map(|waited| waited.as_millis() as f64 / 1000.0);
 
@@ -404,6 +410,12 @@ fn partition_status(
         is_row_deleted,
         new_dead_letters: row.map_or(0, |row| row.new_dead_letters),
     })
+}
+
+/// Returns whether the group is a sink whose store can keep dead letters.
+fn can_dead_letter(stored: &StoredGroupState) -> bool {
+    let writes_to_kafka = stored.section.as_ref().is_some_and(|section| section.target.cluster().is_some());
+    stored.kind == GroupKind::Sink && !stored.lacks_controls && !writes_to_kafka
 }
 
 /// Returns the age of a record, if its time is known.

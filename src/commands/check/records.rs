@@ -156,31 +156,67 @@ pub(super) async fn mapping(
     let stops = describe_stop(context, sink, topic, sample, &previewed.becomes).await;
     let at_the_end = describe_newest_bad_records(context, sink, topic, sample, bad.first().copied()).await;
 
-    // If all records are bad, the mapping does not fit them. A path that no record has is usually misspelled.
-    let writes_nothing = previewed.becomes.iter().flatten().all(Vec::is_empty);
-    let takes_none = writes_nothing && !previewed.account.unmet.is_empty();
-    // A filter that selects rare records often matches none of a sample, which must not block a working sink.
-    let has_wrong_filter = takes_none && !sample.has_stored_offsets();
-    let has_wrong_option =
-        has_wrong_filter || previewed.account.places.iter().any(FieldPathMatch::is_missing);
-    let will_stop = sample.has_waiting() && bad.iter().any(|bad| stops_partition(sink, sample, bad));
-    let rejects_all = bad.len() == sampled && !bad.iter().all(|bad| sample.is_in_dead_letter_range(bad));
-    let cannot_write = stops.is_some() || rejects_all || (will_stop && writes_nothing);
-    let is_wrong = cannot_write || has_wrong_option;
-    let is_doubtful = takes_none || !bad.is_empty() || at_the_end.is_some() || !after_statements.is_empty();
+    let fit = MappingFit::of(sink, sample, &previewed.account, &previewed.becomes, stops.is_some());
+    let is_doubtful =
+        fit.matches_nothing || !bad.is_empty() || at_the_end.is_some() || !after_statements.is_empty();
 
     let if_rare = Vec::from_iter(advice_for_rare_fields(&previewed.account.places));
     let remarks = [remarks, if_rare, Vec::from_iter(at_the_end), takeover, schemas].concat();
     let summary = [vec![text], Vec::from_iter(stops)].concat();
 
     // The line begins with the cause of its verdict.
-    let is_due_to_bad_records = cannot_write || (!bad.is_empty() && !has_wrong_option);
+    let is_due_to_bad_records = fit.cannot_write || (!bad.is_empty() && !fit.has_wrong_option);
     let findings = if is_due_to_bad_records { [summary, remarks] } else { [remarks, summary] };
     let text = [findings.concat(), statements, after_statements].concat().join("; ");
     Some(
-        CheckFinding::new("mapping", subject, if is_wrong { Err(text) } else { Ok(text) })
+        CheckFinding::new("mapping", subject, if fit.is_wrong() { Err(text) } else { Ok(text) })
             .warning_if(is_doubtful || has_warnings),
     )
+}
+
+/// How well a mapping fits the sampled records.
+struct MappingFit {
+    /// No record is written, and at least one `when` matches none.
+    matches_nothing: bool,
+    /// A filter or a field path is probably misspelled.
+    has_wrong_option: bool,
+    /// Bad records would keep the sink from writing.
+    cannot_write: bool,
+}
+
+impl MappingFit {
+    /// `stops_at_once` says that a partition would stop at its next record.
+    fn of(
+        sink: &SinkSection,
+        sample: &TopicSample,
+        account: &Account,
+        outcomes: &[RecordOutcome],
+        stops_at_once: bool,
+    ) -> Self {
+        let writes_nothing = outcomes.iter().flatten().all(Vec::is_empty);
+        let matches_nothing = writes_nothing && !account.unmet.is_empty();
+
+        // A filter that selects rare records often matches none of a sample, which must not block a working
+        // sink. A path that no record has is usually misspelled.
+        let has_wrong_filter = matches_nothing && !sample.has_stored_offsets();
+        let has_wrong_path = account.places.iter().any(FieldPathMatch::is_missing);
+
+        // If all records are bad, the mapping does not fit them.
+        let bad = Vec::from_iter(outcomes.iter().filter_map(|outcome| outcome.as_ref().err()));
+        let rejects_all =
+            bad.len() == outcomes.len() && !bad.iter().all(|bad| sample.is_in_dead_letter_range(bad));
+        let will_stop = sample.has_waiting() && bad.iter().any(|bad| stops_partition(sink, sample, bad));
+
+        Self {
+            matches_nothing,
+            has_wrong_option: has_wrong_filter || has_wrong_path,
+            cannot_write: stops_at_once || rejects_all || (will_stop && writes_nothing),
+        }
+    }
+
+    fn is_wrong(&self) -> bool {
+        self.cannot_write || self.has_wrong_option
+    }
 }
 
 /// Describes how many of the sampled fields are used, and which of the configured field paths were found.
