@@ -316,7 +316,9 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
         let reason = format!(
             "it has no stored offset, and start is \"none\". If the offsets were lost, see {RECOVERING_OFFSETS}"
         );
-        let advice = facts.reset_topic("To fill an empty target by writing every record", "earliest");
+        let purpose =
+            "To fill an empty target by writing every record, including any that was written before";
+        let advice = facts.reset_topic(purpose, "earliest");
         diagnosis.set(PartitionState::Stopped, Some(&reason), Some(advice));
     } else if !facts.row.is_some_and(|row| needs_operator(facts, row, ends, &mut diagnosis)) {
         diagnose_process(facts, &mut diagnosis);

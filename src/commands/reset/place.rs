@@ -31,7 +31,7 @@ pub(super) struct PlannedReset {
     /// The next offset to read after the reset, for each of `partitions`.
     pub(super) to: Vec<i64>,
     /// Whether the target is harmed by a record that is written twice.
-    can_duplicate: bool,
+    pub(super) can_duplicate: bool,
     pub(super) guards: ResetGuards,
 }
 

@@ -19,7 +19,7 @@ use super::prompt::DeletionPrompt;
 use super::refusals::{refuse_collisions, refuse_duplicates, refuse_other_cluster};
 use super::report::ResetReport;
 use super::rows::{self, PlannedDeletion};
-use super::warnings::Reload;
+use super::warnings::{Reload, warn_about_lost_offsets};
 use crate::arguments::{ResetArgs, ResetPosition};
 use crate::commands::shared::{cluster, pauses, tables};
 use crate::commands::{CommandContext, store_result, with_sink};
@@ -121,6 +121,10 @@ impl<'c> ResetPlan<'c> {
         for planned in &self.resets {
             warn_about_originals(sink, &planned.topic, stored);
             if target != ResetPosition::Policy(StartPolicy::Latest) {
+                if !arguments.write_again {
+                    warn_about_lost_offsets(sink, planned, target, stored);
+                }
+
                 let reload = Reload::new(&planned.topic, &planned.partitions, &planned.to, stored);
                 reload.warn_about_event_ids(context, sink, arguments.write_again).await;
                 reload.warn_about_replayed_letters(&*self.store).await;

@@ -1,6 +1,7 @@
-//! Warns about what a sink will not restore when a `reset` makes it read records again.
+//! Warns about what a sink will repeat, or will not restore, when a `reset` makes it read records again.
 
 use oncesink::config::SinkSection;
+use oncesink::internal::command_hints::RECOVERING_OFFSETS;
 use oncesink::internal::store::controls::EventFilter;
 use oncesink::internal::store::events::EventKind;
 use oncesink::letters::{DeadLetterFilter, REPLAYED};
@@ -10,11 +11,39 @@ use oncesink::store::operator_rules::CommandError;
 use oncesink::{TopicPartition, command_hints};
 
 use super::other_log::StoredOffsets;
+use super::place::PlannedReset;
 use super::prompt::warn;
 use super::refusals::holds_rows;
+use crate::arguments::ResetPosition;
 use crate::commands::CommandContext;
 use crate::commands::shared::duplicates::is_for_earlier_topic;
+use crate::output::counted;
 use crate::registry::AnyStore;
+
+/// Warns if a reset lifts the protection against lost offsets. Without them, nothing shows whether custom SQL
+/// or an update has applied a record.
+pub(super) fn warn_about_lost_offsets(
+    sink: &SinkSection,
+    planned: &PlannedReset,
+    target: ResetPosition,
+    stored: &StoredOffsets,
+) {
+    let is_protected = sink.requires_offsets() || sink.mirror_offsets;
+    if !is_protected || !planned.can_duplicate || stored.has_topic(&planned.place.topic) {
+        return;
+    }
+
+    let records = planned.count_duplicates(&stored.rows, matches!(target, ResetPosition::Offset(_)));
+    if records > 0 {
+        warn(&format!(
+            "{} has no stored offsets, and the sink will write up to {} that Kafka has now. If the offsets \
+             were lost, it can apply them a second time. In that case, keep the sink stopped, and see \
+             {RECOVERING_OFFSETS}",
+            planned.place,
+            counted(records, "record")
+        ));
+    }
+}
 
 /// The records that a reset of one topic may make the sink write again.
 pub(super) struct Reload<'r> {

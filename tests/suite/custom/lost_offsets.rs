@@ -161,6 +161,10 @@ async fn assert_mapping_is_protected<P: TestDatabase>(mapping: &str, protection:
     }
     assert_eq!(totals(&pipeline).await, WRITTEN);
 
+    let start_over = pipeline.cli("reset ledger @ --to earliest --dry-run").await;
+    assert!(start_over.err.contains("it can apply them a second time"), "{}", start_over.err);
+    start_over.assert_success();
+
     recover(&pipeline, P::KIND).await;
     pipeline.cli("check").await.assert_success();
     pipeline.run_until_end().await;

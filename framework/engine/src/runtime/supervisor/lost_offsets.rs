@@ -145,7 +145,7 @@ impl LostOffsetsGuard {
 pub(super) fn advice(sink: &str, topics: &str) -> String {
     format!(
         "The command reset sets a first position. If the offsets were lost, see {RECOVERING_OFFSETS}. To fill \
-         an empty target by writing every record, run: {}",
+         an empty target by writing every record, including any that was written before, run: {}",
         command(format_args!("reset {sink} {topics} --to earliest --reason \"...\""))
     )
 }
