@@ -139,7 +139,9 @@ async fn advice_for_rereading(context: &CommandContext, sink: &SinkSection, topi
         }
         _ => "",
     };
-    format!("{undo}To duplicate whatever the target still has of those records, add --write-again")
+    format!(
+        "{undo}To duplicate whatever rows or amounts the target still has of those records, add --write-again"
+    )
 }
 
 pub(super) async fn holds_rows(

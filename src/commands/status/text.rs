@@ -246,7 +246,8 @@ mod tests {
     fn the_partitions_of_a_recreated_topic_share_one_command_and_have_no_lag() {
         let text = rendered((0..3).map(|partition| line(partition, Some("two"))).collect());
         let notes = "s: t/0 and 2 more are refused.\n  \
-                     To start over, which repeats any record of the topic that the target already has, \
+                     To start at the earliest record, which gives up the unread records that Kafka has \
+                     deleted, and repeats any that the target already has, \
                      run: oncesink reset s t --to earliest --reason \"...\"\n\
                      s: t: 3 new dead letters, see: oncesink dead-letters list s";
         assert!(text.ends_with(notes) && !text.contains("resume"), "{text}");

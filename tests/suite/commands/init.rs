@@ -189,6 +189,19 @@ async fn the_mapping_for_an_existing_table_names_only_its_columns<H: TestDatabas
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_fields_that_an_existing_table_lacks_are_named() {
+    let kafka = Servers::shared().await.kafka();
+    let database = Schema::make("init").await;
+    let topic = kafka.topic("init", 1).await;
+    kafka.produce(&topic, [Record::to(0).value(r#"{"id":1,"kind":"refund","why":"late"}"#)]).await;
+    crate::harness::writer::migrate(database.url()).await;
+    database.execute(&format!("CREATE TABLE {topic} (id integer)")).await;
+
+    let init = format!("oncesink init {topic} --brokers {} --target '{}'", kafka.bootstrap(), database.url());
+    Folder::new().assert_output(&init, 0, "would stop the sink: kind, why.").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn records_of_several_types_keep_their_type() {
     let kafka = Servers::shared().await.kafka();
     let registry = Registry::shared().await;

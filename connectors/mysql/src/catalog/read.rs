@@ -305,7 +305,8 @@ async fn missing(tx: &mut Tx, schema: &str, name: &TableName, section: &str) -> 
         names => format!("; there is {}: names are compared exactly", names.join(", ")),
     };
     Ok(Failure::fatal(format!(
-        "no table {schema}.{}{hint}. Create it, or name another in {section} table = \"database.table\"",
+        "no table {schema}.{}{hint}. Create it, or name another in {section} table = \"database.table\"; a \
+         new table does not get the records that the sink has already written",
         name.table
     )))
 }

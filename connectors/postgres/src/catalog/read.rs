@@ -377,7 +377,8 @@ async fn missing_table_failure(tx: &mut Tx, name: &TableName, section: &str) -> 
         None => String::new(),
     };
     Ok(Failure::fatal(format!(
-        "no table {}{searched}{hint}. Create it, or name another in {section} table = \"schema.table\"",
+        "no table {}{searched}{hint}. Create it, or name another in {section} table = \"schema.table\"; a \
+         new table does not get the records that the sink has already written",
         name.display()
     )))
 }

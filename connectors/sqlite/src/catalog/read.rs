@@ -139,7 +139,8 @@ async fn missing(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure
         None => String::new(),
     };
     Ok(Failure::fatal(format!(
-        "no table {} in the database file{hint}. Create it, or name another in {section} table = \"...\"",
+        "no table {} in the database file{hint}. Create it, or name another in {section} table = \"...\"; a \
+         new table does not get the records that the sink has already written",
         name.table
     )))
 }

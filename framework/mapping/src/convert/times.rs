@@ -454,7 +454,8 @@ impl ColumnConverter {
             return Ok(value);
         };
         if Value::Json(raw).is_number() && form.unit().is_none() {
-            let what = "a number (set the option times to its unit, such as \"epoch-ms\")";
+            let what =
+                "a number (set the option times to its unit: \"epoch-s\", \"epoch-ms\" or a finer one)";
             return Err(ConversionError::new(Reason::WrongType, what));
         }
         Ok(Value::Time(TimeKind::Day, value::wall(raw, 6, &form)?.div_euclid(DAY)))

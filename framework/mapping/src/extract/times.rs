@@ -57,7 +57,8 @@ impl TimeOutput {
     ) -> Result<String, ConversionError> {
         let text = value::number(raw)?;
         if form.unit().is_none() && Decimal::parse(&text).is_some() {
-            let what = "a number (set the option times to its unit, such as \"epoch-ms\")";
+            let what =
+                "a number (set the option times to its unit: \"epoch-s\", \"epoch-ms\" or a finer one)";
             let unit = converter.unit(raw, ValueProducerKind::Generic)?;
             form.reading =
                 Some(ValueInterpretation::Epoch(unit.ok_or(ConversionError::new(Reason::WrongType, what))?));

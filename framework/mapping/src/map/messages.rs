@@ -11,6 +11,7 @@ use super::mapping::Mapping;
 use super::projection::{UnmappedFieldPart, UnmappedFields, paths};
 use crate::config::naming::FieldNaming;
 use crate::config::table_config::UnknownFields;
+use crate::decode::debezium::DELETED;
 use crate::decode::json;
 use crate::table::column::Table;
 use crate::value::Value;
@@ -49,6 +50,12 @@ pub(crate) fn without_column<T: Table>(
     if is_change_event(left) {
         return format!("{message}: this is a Debezium change event; set format = \"debezium\"");
     }
+    if left.iter().any(|(name, _)| name == DELETED) {
+        return format!(
+            "{message}: this is a flattened Debezium event; set format = \"debezium\", or its deletes are \
+             written as rows"
+        );
+    }
     if let Some(column) = left.iter().find_map(|(name, rest)| flattened_column(name, rest, mapping, cells)) {
         return message + &flatten_advice(column);
     }
@@ -67,11 +74,12 @@ pub(crate) fn without_column<T: Table>(
     let first = match mapping.section.config.by_name {
         Some(false) => "map it in columns".to_owned(),
         _ => format!(
-            "{} prints the ALTER TABLE statement for waiting records",
+            "if the data belongs in an existing column, map it in columns; if it is new, {} prints the ALTER \
+             TABLE statement while the record is waiting",
             command_hints::command("check")
         ),
     };
-    format!("{message} ({first}; the option unknown_fields can also keep or ignore such fields)")
+    format!("{message} ({first}; the option unknown_fields can also keep or ignore all such fields)")
 }
 
 /// Returns a column that the row's `cells` leave empty, and that `flatten = "_"` would fill from this field.

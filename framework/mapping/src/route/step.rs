@@ -145,8 +145,8 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                 None => {
                     return Err(RecordError::new(
                         Reason::Rejected,
-                        "the source's table was truncated: truncate = \"apply\" empties this one too, \"skip\" \
-                         keeps its rows",
+                        "the source's table was truncated. To keep the rows of this table, set truncate = \"skip\". \
+                         If it has no other source, set truncate = \"apply\", which deletes all its rows",
                     ));
                 }
             },
@@ -355,8 +355,8 @@ fn advice_for_deletes<T: Table>(mapping: &Mapping<T>) -> Option<String> {
         format!(" ({} {type_name} PRIMARY KEY)", factory.dialect.identifier(&column.name))
     });
     Some(format!(
-        ". If it should delete a row, rebuild the table with a primary key that is filled from the record's \
-         key{}, and set mode = \"upsert\" and delete = \"tombstone\"",
+        ". If records should overwrite and delete the rows of their keys, give the table a primary key that is \
+         filled from the record's key{}, and set mode = \"upsert\" and delete = \"tombstone\"",
         definition.unwrap_or_default()
     ))
 }

@@ -257,7 +257,7 @@ fn epoch_unit(raw: &str, form: &ColumnReadOptions) -> Result<Option<EpochUnit>, 
         (None, Some(b'"')) => Ok(None),
         (None, Some(b'-' | b'0'..=b'9')) => Err(ConversionError::new(
             Reason::WrongType,
-            "a number (set the option as to its unit, such as \"epoch-ms\")",
+            "a number (set the option as to its unit: \"epoch-s\", \"epoch-ms\" or a finer one)",
         )),
         (None, Some(b'[')) => Err(ConversionError::new(
             Reason::WrongType,

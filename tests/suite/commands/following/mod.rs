@@ -95,6 +95,8 @@ cases! {
         path_into_connect_envelope_of_the_key on Postgres,
         wrapped_row_in_an_ignored_field on Postgres,
         wrapped_row_with_strict_fields on Postgres,
+        flattened_delete_event on Postgres,
+        renamed_field_of_an_upsert on Postgres,
         wrapped_row_in_camel_case on Postgres,
         ignored_field_in_camel_case on Postgres,
         new_and_old_row on Postgres,

@@ -77,7 +77,8 @@ impl NeededReset {
     pub fn purpose(self) -> &'static str {
         match self {
             Self::Earliest => {
-                "To start over, which repeats any record of the topic that the target already has"
+                "To start at the earliest record, which gives up the unread records that Kafka has deleted, and \
+                 repeats any that the target already has"
             }
             Self::Back(_) => {
                 "To read the records that are now at those offsets, which repeats any that were sent again"

@@ -267,7 +267,9 @@ fn missing_key_error<T: Table>(
     let (reason, why) = if is_null {
         (Reason::NullInKey, "a key cannot be null")
     } else if record.key().is_none() && mapping.reads_key {
-        (Reason::NoKey, "the record has no key (key_from = \"value\" takes it from the value)")
+        let why = "the record has no key; if its value identifies the row, set key_from = \"value\", with which \
+                   records that agree in the key columns are written to the same row";
+        (Reason::NoKey, why)
     } else if matches!(mapping.sources[column], Some(ColumnSource::KeyColumn { .. })) {
         let why = "the record's key has no field for it; if that field has another name, set columns.<column> = \
                    \"key.<field>\"";

@@ -53,9 +53,9 @@ impl<T> ProposalBuilder<'_, '_, T> {
         });
 
         self.notes.push(format!(
-            "some records are tombstones (they have no value), and are skipped. To make them delete rows, \
-             give the table a primary key that is filled from the record's key{}, and set mode = \"upsert\" \
-             and delete = \"tombstone\". Do this before the first run",
+            "some records are tombstones (they have no value), and are skipped. If records should \
+             overwrite and delete the rows of their keys, give the table a primary key that is filled from the \
+             record's key{}, and set mode = \"upsert\" and delete = \"tombstone\". Do this before the first run",
             definition.unwrap_or_default()
         ));
     }

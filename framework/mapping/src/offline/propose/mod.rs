@@ -451,10 +451,12 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
 
     /// Adapts the mapping to an existing table, and notes the lines that it therefore lacks.
     fn fit_to(&mut self, existing: &[Column]) {
+        let mut unmatched = Vec::new();
         for column in &mut self.columns {
             match existing.iter().find(|other| other.name == column.name) {
                 Some(other) if other.takes == AcceptedValueKind::Json => column.of = ColumnType::Json,
                 Some(_) => {}
+                None if column.line().is_none() => unmatched.push(column.name.as_str()),
                 None => self.notes.extend(column.line().map(|line| {
                     let name = toml_key(&column.name);
                     format!(
@@ -463,6 +465,14 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                     )
                 })),
             }
+        }
+
+        if !unmatched.is_empty() {
+            self.notes.push(format!(
+                "the table has no column for these fields, so their records would stop the sink: {}. Map them \
+                 to its columns, or add columns for them",
+                unmatched.join(", ")
+            ));
         }
     }
 

@@ -99,8 +99,9 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
                  reading from {} could duplicate them. If the group or the database was renamed, configure \
                  the old name. If this sink wrote them, see {RECOVERING_OFFSETS}{copy_advice}. If Kafka Connect \
                  or another consumer wrote them, set sinks.{name}.start = \"group:connect-NAME\" to its group, \
-                 which skips the records that it has read. If no row came from these topics, set \
-                 sinks.{name}.into_rows = \"accept\", which would otherwise write their records twice",
+                 which skips the records before its last commit, and repeats any that it wrote later. If no \
+                 row came from these topics, set sinks.{name}.into_rows = \"accept\", which duplicates any \
+                 row that did",
                 settings.group, settings.start
             )));
         }
