@@ -183,8 +183,8 @@ async fn partitions_without_offsets(
         let reset =
             command_hints::command(format!("reset {} {first} --to OFFSET --reason \"...\"", sink.name));
         let message = format!(
-            "these partitions have no stored offset, and are not read until they have one: {numbers}. See \
-             {RECOVERING_OFFSETS}. To set the first, run: {reset}"
+            "the partitions with these numbers have no stored offset, and are not read until they have one: \
+             {numbers}. See {RECOVERING_OFFSETS}. To set the first, run: {reset}"
         );
         findings.push(CheckFinding::warning("topic", &**topic, message));
     }
