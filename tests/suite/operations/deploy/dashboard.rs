@@ -12,7 +12,7 @@ use super::*;
 const WORKING: &str = "Sinks working";
 const DOWN: &str = "Sinks down";
 const STOPPED: &str = "Stopped partitions";
-const STANDSTILLS: &str = "Standstills";
+const STALLS: &str = "Stalls";
 const LAG: &str = "Longest lag";
 const TABLE: &str = "Sinks and partitions with problems";
 
@@ -206,7 +206,7 @@ async fn a_process_that_does_not_work_is_named_beside_a_healthy_replica() {
     scenario.series("standstills", &format!(r#"{SINK},instance="b",cause="database""#), THEN_1);
 
     let cause = format!(r#"{SINK},cause="database""#);
-    scenario.number(10..=19, STANDSTILLS, Some(1.0), "orange");
+    scenario.number(10..=19, STALLS, Some(1.0), "orange");
     scenario.rows(10..=13, &[(SINK, "not working", "orange"), (&cause, "stalled", "orange")]);
     scenario.rows(14..=19, &[(SINK, "down", "red"), (&cause, "stalled", "orange")]);
     scenario.check().await;
@@ -225,7 +225,7 @@ async fn all_processes_and_the_monitor_are_dead() {
     scenario.number(10..=19, WORKING, Some(0.0), "orange");
     scenario.number(14..=19, DOWN, Some(2.0), "red");
     scenario.rows(14..=19, &[(SINK, "down", "red"), (&payments, "down", "red"), monitor]);
-    for title in [STOPPED, STANDSTILLS, LAG] {
+    for title in [STOPPED, STALLS, LAG] {
         scenario.number(10..=19, title, None, "orange");
     }
     scenario.check().await;
@@ -249,7 +249,7 @@ async fn the_monitor_alone_names_a_group_without_a_process() {
 async fn without_any_series_every_number_is_unknown() {
     let mut scenario = Scenario::default();
 
-    for title in [WORKING, DOWN, STOPPED, STANDSTILLS, LAG] {
+    for title in [WORKING, DOWN, STOPPED, STALLS, LAG] {
         scenario.number(0..=0, title, None, "orange");
     }
     scenario.check().await;

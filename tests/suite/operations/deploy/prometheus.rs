@@ -94,7 +94,7 @@ async fn the_dashboard_has_data_for_a_healthy_sink() {
     let dashboard = text("grafana/dashboard.json").replace("$cluster", ".*").replace("$namespace", ".*");
     let dashboard: Value = serde_json::from_str(&dashboard).unwrap();
     let panels = dashboard["panels"].as_array().unwrap();
-    let lists_problems = ["Sinks and partitions with problems", "Standstills by cause"];
+    let lists_problems = ["Sinks and partitions with problems", "Stalls by cause"];
     let others = panels.iter().filter(|panel| !lists_problems.iter().any(|title| panel["title"] == *title));
     let targets = Vec::from_iter(others.flat_map(|panel| panel["targets"].as_array().unwrap()));
     assert!(targets.len() > 20);
