@@ -4,7 +4,9 @@ use oncesink_test_support::eventually_within;
 use oncesink_test_support::process::Process;
 use oncesink_test_support::scrape::Http;
 
-use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, before_trigger, drop_internal_tables, on_all};
+use crate::harness::{
+    TIMEOUT, TestDatabase, TestPipeline, before_trigger, command_output, drop_internal_tables, on_all,
+};
 
 on_all!(
     #[slow_on(postgres, mysql)]
@@ -69,6 +71,37 @@ async fn upserts_start_over_unless_a_trigger_would_fire_again() {
     pipeline.schema.execute(&trigger).await;
     lose_offsets(&pipeline).await;
     pipeline.cli("run --until-end").await.assert_failure(3, REFUSAL);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restore_from_before_a_later_match_reads_that_topic_again() {
+    let mut pipeline = TestPipeline::new("restored", 1).await;
+    let table = pipeline.topic.clone();
+    pipeline.sink_lines = format!("{MIRROR}\ntable.table = '{table}'");
+    let config =
+        pipeline.config().replace(&format!("topics = [\"{table}\"]"), &format!("topics = ['^{table}']"));
+    pipeline.produce(10).await;
+    let records = pipeline.records(0, 5);
+    let run = async || {
+        let command = pipeline.command(&["run", "--until-end"]).file("oncesink.toml", &config);
+        command_output(command.run(TIMEOUT).await).assert_success();
+    };
+    run().await;
+
+    let later = format!("{table}-later");
+    pipeline.kafka.create_topic(&later, 1, &[]).await;
+    pipeline.kafka.produce(&later, records).await;
+    run().await;
+
+    let restore = format!(
+        "DELETE FROM {table} WHERE seq >= 10; DELETE FROM kafka_offsets WHERE topic = '{later}';
+         DELETE FROM oncesink_topics WHERE topic = '{later}'"
+    );
+    pipeline.schema.execute(&restore).await;
+    assert_eq!(pipeline.count().await, 10);
+
+    run().await;
+    assert_eq!(pipeline.count().await, 15);
 }
 
 /// The second process has passed its startup checks before the loss, and has never had the partition.

@@ -66,6 +66,17 @@ impl LostOffsetsGuard {
         }
 
         let mut new = without_offsets(store, partitions).await?;
+        if new.is_empty() {
+            return Ok(held);
+        }
+
+        // A loss would have taken the record of a pattern too. A match without offsets was therefore created
+        // later, or after the moment to which the store was restored, and is read from its beginning.
+        let patterns = self.new_patterns(store).await?;
+        new.retain(|topic, _| {
+            self.topics.is_named(topic) || patterns.iter().any(|pattern| pattern.matches(topic))
+        });
+
         if let Some(mirror) = self.mirror.as_ref().filter(|_| !new.is_empty()) {
             let mirrored = mirror.own_offsets(&places(&new)).await?;
 
@@ -76,13 +87,9 @@ impl LostOffsetsGuard {
             }
         }
 
-        if self.requires_offsets && !new.is_empty() {
-            // A match of a recorded pattern was created later, and is read from its beginning.
-            let patterns = self.new_patterns(store).await?;
+        if self.requires_offsets {
             for topic in new.into_keys() {
-                if self.topics.is_named(&topic) || patterns.iter().any(|pattern| pattern.matches(&topic)) {
-                    held.entry(topic).or_default();
-                }
+                held.entry(topic).or_default();
             }
         }
         Ok(held)
