@@ -99,10 +99,13 @@ pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
 /// Returns statements that lock the existing rows of a long run. As a join, each would scan a table of up to
 /// some hundred thousand rows.
 pub(super) fn locks(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
-    // A short run is not worth planning a statement for, unless a join would search every partition.
-    const ROWS_MIN: usize = 500;
     let TableChanges { table, mode, .. } = run.step.table_changes;
-    if run.rows.len() < ROWS_MIN && table.composite_hash_columns.is_empty() {
+
+    // A short run is not worth planning a statement for, unless a join would search every partition. The limit
+    // is lower with a timestamp trigger, where almost every batch with a delete locks its rows.
+    let is_stamped = table.behaviour.triggers.iter().any(|trigger| trigger.is_timestamp);
+    let rows_min = if is_stamped { 50 } else { 500 };
+    if run.rows.len() < rows_min && table.composite_hash_columns.is_empty() {
         return None;
     }
 

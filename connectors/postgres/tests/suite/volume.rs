@@ -21,6 +21,29 @@ async fn opening_a_table_does_not_scan_the_system_catalogs() {
 }
 
 #[tokio::test]
+async fn locking_the_rows_of_a_stamped_table_does_not_scan_it() {
+    let tables = "CREATE TABLE t (id int PRIMARY KEY, name text NOT NULL, n int, at timestamptz);
+        INSERT INTO t (id, name) SELECT generate_series(1, 30000), 'a';
+        CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.at := now(); RETURN NEW; END $$;
+        CREATE TRIGGER stamp BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION stamp();
+        ANALYZE t";
+    let fixture = Fixture::new("stamped", tables).await;
+    let config = r#"{"table":{"mode":"upsert","key":["id"],"key_from":"value","delete":"none"}}"#;
+    let sink = fixture.open(config, &["t"]).await.unwrap();
+
+    // The partial record makes the batch pass through its keys twice.
+    let mut values = Vec::from_iter((1..300).map(|nth| format!(r#"{{"id":{},"name":"b"}}"#, nth * 100)));
+    values.push(r#"{"id":15050,"n":1}"#.to_owned());
+
+    let mut tx = fixture.begin().await;
+    let read = "SELECT seq_tup_read FROM pg_stat_xact_user_tables WHERE relid = 't'::regclass";
+    let before: i64 = sqlx::query_scalar(read).fetch_one(tx.sql()).await.unwrap();
+
+    sink.write(&mut tx, &batch(&values)).await.unwrap();
+    assert_eq!(sqlx::query_scalar::<_, i64>(read).fetch_one(tx.sql()).await.unwrap(), before);
+}
+
+#[tokio::test]
 async fn catalog_check_uses_a_cached_plan() {
     let fixture = Fixture::new("planned", "CREATE TABLE t (id bigint)").await;
     let (sink, mut tx) = (fixture.open("{}", &["t"]).await.unwrap(), fixture.begin().await);
