@@ -91,7 +91,7 @@ pub struct Sqlite {
     /// An idle session for the short queries that run every second. It is taken out while in use, so a
     /// cancelled call drops it too.
     spare: Mutex<Option<Session>>,
-    /// Whether a writing transaction has begun since the last [`Checkpoint`].
+    /// Whether a transaction may have committed since the last [`Checkpoint`].
     has_written: AtomicBool,
     named: Mutex<Option<Instant>>,
     read_only: bool,
@@ -361,8 +361,6 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn begin(&self, session: Session, _: Statements) -> Result<Tx, Failure> {
-            self.has_written.store(true, Ordering::SeqCst);
-
             let turn = write_queue::wait(self.queue(), None).await?;
             let begun = tx::begin(session, Arc::clone(&self.names), turn, self.timeout).await;
             begun.map_err(|failure| self.with_lock_holder(failure))
@@ -398,6 +396,8 @@ oncesink_sql::with_shared_methods! {
         }
 
         async fn commit(&self, tx: Tx) -> Result<Session, CommitFailure> {
+            self.has_written.store(true, Ordering::SeqCst);
+
             let committed = tx::commit(tx).await;
             if let (Ok(_), Some(process)) = (&committed, self.process.get()) {
                 process.clear_error();

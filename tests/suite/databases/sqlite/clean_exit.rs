@@ -158,6 +158,11 @@ async fn another_programs_read_transaction_causes_only_a_warning_on_sqlite() {
     }
     pipeline.assert_exactly_once().await;
 
+    for line in ["status", "check", "preview"] {
+        let output = pipeline.cli(line).await;
+        assert!(!output.err.contains(INCOMPLETE), "{line} has written nothing: {}", output.err);
+    }
+
     reader.execute("COMMIT").await.unwrap();
     assert_completes(&pipeline, "resume ledger").await;
 }
