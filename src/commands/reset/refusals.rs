@@ -105,6 +105,11 @@ pub(super) async fn refuse_duplicates(
 
         let table = StoredSinkName::without_name(&planned.topic.target, &sink.name);
         let rows = if sink.target.cluster().is_some() { "records" } else { "rows" };
+        let finding = if planned.topic.target.is_empty() {
+            format!("this program has no connector of the kind {:?} to check the target", sink.target.kind)
+        } else {
+            format!("{table} already contains {rows}")
+        };
         let advice = if stored.has_topic(topic) {
             advice_for_rereading(context, sink, topic).await
         } else if stored.foreign().next().is_none() {
@@ -121,8 +126,8 @@ pub(super) async fn refuse_duplicates(
         };
 
         return Err(CliError::refused(format!(
-            "sink {}: resetting {} would write up to {} a second time, and {table} \
-             already contains {rows}; nothing was changed. {advice}",
+            "sink {}: resetting {} would write up to {} a second time, and {finding}; nothing was \
+             changed. {advice}",
             sink.name,
             planned.place,
             counted(again, "record")
