@@ -10,8 +10,7 @@ use oncesink_sql::value::{self, ConversionError};
 pub(super) fn one(raw: &str, labels: &[String], out: &mut Vec<u8>) -> Result<(), ConversionError> {
     let text = value::text(raw)?;
     if !labels.iter().any(|label| *label == *text) {
-        let what =
-            "a string that is not one of the labels (if it is a new label, append it with ALTER TABLE)";
+        let what = "a string that is not one of the labels (if it is a new label, append it to the column)";
         return Err(ConversionError::new(Reason::WrongType, what));
     }
     out.extend_from_slice(text.as_bytes());
