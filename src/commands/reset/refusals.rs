@@ -106,7 +106,7 @@ pub(super) async fn refuse_duplicates(
         let table = StoredSinkName::without_name(&planned.topic.target, &sink.name);
         let rows = if sink.target.cluster().is_some() { "records" } else { "rows" };
         let finding = if planned.topic.target.is_empty() {
-            format!("this program has no connector of the kind {:?} to check the target", sink.target.kind)
+            "this program cannot check the target, because it has no connector of that kind".to_owned()
         } else {
             format!("{table} already contains {rows}")
         };

@@ -209,9 +209,7 @@ async fn assert_handler_is_protected<P: BankDatabase>(protection: Protection) {
     assert_eq!(totals(&pipeline).await, WRITTEN);
 
     let start_over = ["reset", "ledger", &pipeline.topic, "--to", "earliest", "--dry-run"].map(str::to_owned);
-    operate(&pipeline, "handler", &start_over)
-        .await
-        .assert_failure(1, "no connector of the kind \"handler\"");
+    operate(&pipeline, "handler", &start_over).await.assert_failure(1, "cannot check the target");
 
     recover(&pipeline, "handler").await;
     in_time(consumer.run_to_end()).await.unwrap();
