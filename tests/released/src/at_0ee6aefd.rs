@@ -3,10 +3,6 @@
 
 #![allow(clippy::all, deprecated, missing_docs, unused_imports, unused_parens, unused_variables)]
 
-use it. Written by interface.py.
-
-#![allow(clippy::all, deprecated, missing_docs, unused_imports, unused_parens, unused_variables)]
-
 use serde::Deserialize;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
