@@ -145,7 +145,8 @@ async fn advice_for_rereading(context: &CommandContext, sink: &SinkSection, topi
         _ => "",
     };
     format!(
-        "{undo}To duplicate whatever rows or amounts the target still has of those records, add --write-again"
+        "Without a reset, the sink continues from its stored offsets. {undo}To duplicate whatever rows or amounts \
+         the target still has of those records, add --write-again"
     )
 }
 

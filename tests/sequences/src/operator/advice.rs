@@ -97,6 +97,9 @@ impl Operator<'_> {
                 if is_waiting {
                     return Ok(Outcome::Waiting);
                 }
+                if messages.contains("Without a reset, the sink continues") {
+                    return Ok(Outcome::Done);
+                }
                 return Err(Failure::Progress(format!("no advice is left after:\n{}", messages.trim())));
             };
 
