@@ -14,8 +14,9 @@ pub(crate) const STOPPED: Kind = Kind::new("topic_recreated_while_stopped", 25, 
     .at_least_minutes(10)
     .in_directions(Direction::TO_TABLES);
 
-/// The command that the log suggests to the operator.
-const RESET_HINT: &str = "oncesink reset orders refunds";
+/// The command that the log suggests to the operator, without the program. The log names the binary as it
+/// was started, which can be any file in `ONCESINK_TEST_COMMAND`.
+const RESET_HINT: &str = " reset orders refunds";
 
 struct Recreated {
     stops: bool,
