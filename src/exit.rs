@@ -7,8 +7,8 @@ use std::process::ExitCode;
 /// supervisor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// The command succeeded. For `run`, the process stopped on request, or reached the end with
-    /// `--until-end`.
+    /// The command succeeded. A plain `run` was stopped on request, and `run --until-end` has reached the
+    /// end.
     Done = 0,
     /// The command was refused and nothing was changed, for example because `--expect` did not match, or the
     /// partition is unknown or not stopped. `test` and `verify` also use this code when they find a
@@ -19,8 +19,8 @@ pub enum Exit {
     /// A problem was found before any record was consumed, such as a wrong password, a missing table or a
     /// port that is in use.
     Preflight = 3,
-    /// A sink ended with a fatal error, `--until-end` could not finish because of stopped partitions, or only
-    /// some dead letters were replayed. `verify` also uses this code if it could not compare everything.
+    /// A sink ended with a fatal error, `--until-end` was interrupted or could not finish, or only some dead
+    /// letters were replayed. `verify` also uses this code if it could not compare everything.
     Fatal = 4,
     /// The drain timeout expired while a COMMIT was still unanswered.
     DrainPassed = 5,

@@ -45,6 +45,7 @@ pub(crate) async fn run(context: CommandContext, until_end: bool, any_port: bool
         tasks.push(task.map_err(|failure| super::sink_error(sink, failure))?);
     }
     let tasks = Vec::from_iter(tasks.into_iter().map(|task| task.restarts(!until_end)));
+    let names = Vec::from_iter(tasks.iter().map(|task| task.name().to_owned()));
 
     let live = Arc::new(ProcessHealthAndMetrics(tasks.iter().map(oncesink::SinkTask::live).collect()));
     tokio::spawn(systemd::notify(live.clone(), stopped.clone()));
@@ -62,7 +63,33 @@ pub(crate) async fn run(context: CommandContext, until_end: bool, any_port: bool
         false => running.await,
     };
     serving.abort();
-    Ok(exit_code(&ended))
+
+    let is_interrupted = until_end && report_interruptions(&ended, &names, &sinks);
+    match exit_code(&ended) {
+        Exit::Done if is_interrupted => Ok(Exit::Fatal),
+        exit => Ok(exit),
+    }
+}
+
+/// Logs each sink that was stopped before its end, and returns whether there is one. `names` has the name of
+/// each of `sinks`.
+fn report_interruptions(
+    ended: &[(Arc<str>, SinkOutcome)],
+    names: &[String],
+    sinks: &[Arc<LiveSink>],
+) -> bool {
+    let mut is_interrupted = false;
+    for (name, sink) in names.iter().zip(sinks) {
+        let is_stopped =
+            ended.iter().any(|(of, outcome)| **of == **name && matches!(outcome, SinkOutcome::Stopped));
+        if is_stopped && !sink.is_stopped_at_end() {
+            tracing::error!(
+                "{name}: interrupted before the end was reached; the next run continues from here"
+            );
+            is_interrupted = true;
+        }
+    }
+    is_interrupted
 }
 
 /// Returns the records that all sinks have processed, and the total that is expected when they end.

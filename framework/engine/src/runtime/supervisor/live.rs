@@ -62,6 +62,8 @@ pub struct LiveSink {
     processed: AtomicU64,
     /// The offsets at which a run until the end stops.
     goal: Mutex<BTreeMap<TopicPartition, i64>>,
+    /// Whether a run until the end had written everything when it was stopped.
+    is_stopped_at_end: AtomicBool,
     /// The events that a relay last counted in its outbox.
     waiting_events: Mutex<Option<u64>>,
     /// Whether the sink has passed its startup checks, and has not failed since.
@@ -103,6 +105,7 @@ impl LiveSink {
             stored: Mutex::new(None),
             processed: AtomicU64::new(0),
             goal: Mutex::default(),
+            is_stopped_at_end: AtomicBool::new(false),
             waiting_events: Mutex::default(),
             started: AtomicBool::new(false),
             rollout: Mutex::default(),
@@ -165,6 +168,17 @@ impl LiveSink {
 
     pub(crate) fn set_goal(&self, ends: &BTreeMap<TopicPartition, i64>) {
         self.goal.lock().unwrap_or_else(PoisonError::into_inner).clone_from(ends);
+    }
+
+    pub(crate) fn set_stopped_at_end(&self) {
+        self.is_stopped_at_end.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns whether a run until the end had reached every end, although its outcome is
+    /// [`SinkOutcome::Stopped`].
+    #[doc(hidden)]
+    pub fn is_stopped_at_end(&self) -> bool {
+        self.is_stopped_at_end.load(Ordering::Relaxed)
     }
 
     pub(crate) fn set_waiting_events(&self, events: i64) {

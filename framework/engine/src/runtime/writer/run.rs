@@ -99,6 +99,9 @@ pub(crate) enum WriterMessage {
     /// The consumer has reached the end of the partition, which proves that the log extends to the stored
     /// offset. This is sent only if `reports_ends` is set.
     AtEnd { place: TopicPartition, claim: ClaimNumber },
+    /// A transaction with this many records was committed. This precedes the release of its partitions, after
+    /// which a stopping supervisor reads no more messages.
+    Committed { records: usize },
     /// See [`WriterReport`].
     Report(WriterReport),
     /// A readable explanation of why the partition in the next report cannot be written.

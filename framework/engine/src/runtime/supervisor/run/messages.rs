@@ -60,6 +60,10 @@ impl<S: Store> Supervisor<S> {
                     until_end.confirm(&place, claim);
                 }
             }
+            WriterMessage::Committed { records } if !self.live.is_of_relay() => {
+                self.live.add_processed(records)
+            }
+            WriterMessage::Committed { .. } => {}
             WriterMessage::Report(report) => self.on_writer_report(report),
             WriterMessage::SettleToken(token) => self.outside_changes.settles(writer, token),
 

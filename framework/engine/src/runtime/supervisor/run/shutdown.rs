@@ -9,6 +9,10 @@ use super::*;
 impl<S: Store> Supervisor<S> {
     pub(super) fn stop(&mut self) {
         tracing::debug!("{}: stopping: finishing the transactions in progress", self.settings.name);
+        if let Some(until_end) = &mut self.until_end {
+            until_end.on_interrupted(&self.partitions, self.membership.is_joined());
+        }
+
         self.stop_as(SinkOutcome::Stopped);
     }
 
@@ -71,6 +75,11 @@ impl<S: Store> Supervisor<S> {
         self.live.clear_heartbeat();
         self.live.partitions().clear();
         if matches!(self.ending.session_end(), Some(SessionEnd::Ended(SinkOutcome::Stopped))) {
+            if let Some(until_end) = &self.until_end
+                && until_end.is_interrupted_at_end().await
+            {
+                self.live.set_stopped_at_end();
+            }
             self.status_logger.ended();
         }
 

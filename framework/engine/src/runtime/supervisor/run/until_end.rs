@@ -25,6 +25,8 @@ use crate::runtime::writer::GiveUpReason;
 const GIVES_UP_AFTER: Duration = Duration::from_secs(10);
 /// The timeout for reading the stored offsets.
 const READ_MAX: Duration = Duration::from_secs(10);
+/// The same after an interruption, when an unreachable database must not delay the exit.
+const LAST_READ_MAX: Duration = Duration::from_secs(2);
 
 /// The progress of a run with `until_end`.
 pub(super) struct UntilEnd<S: Store> {
@@ -46,6 +48,8 @@ pub(super) struct UntilEnd<S: Store> {
     halted_elsewhere: HashSet<TopicPartition>,
     /// Since when every unfinished partition has had an obstacle.
     obstructed_since: Option<Instant>,
+    /// Set by an interruption. It says whether the stored offsets will show that the end was reached.
+    trusts_last_offsets: Option<bool>,
 }
 
 impl<S: Store> UntilEnd<S> {
@@ -66,6 +70,7 @@ impl<S: Store> UntilEnd<S> {
             needs_operator: HashMap::new(),
             halted_elsewhere: HashSet::new(),
             obstructed_since: None,
+            trusts_last_offsets: None,
         }
     }
 
@@ -118,12 +123,13 @@ impl<S: Store> UntilEnd<S> {
         is_joined: bool,
     ) -> Option<SinkOutcome> {
         self.is_reading_offsets = false;
+        if self.trusts_last_offsets.is_some() {
+            return None;
+        }
 
-        let stored: HashMap<TopicPartition, i64> =
-            rows?.into_iter().map(|row| (row.place, row.offset)).collect();
+        let stored = offsets_by_partition(rows?);
         let is_finished = |place: &TopicPartition, end: i64| {
-            let is_far_enough = end == 0 || stored.get(place).is_some_and(|offset| *offset >= end);
-            is_far_enough && self.is_offset_trusted(place, partitions, is_joined)
+            is_far_enough(&stored, place, end) && self.is_offset_trusted(place, partitions, is_joined)
         };
         let unfinished = self.ends.iter().filter(|(place, end)| !is_finished(place, **end));
         let unfinished: Vec<TopicPartition> = unfinished.map(|(place, _)| place.clone()).collect();
@@ -135,6 +141,33 @@ impl<S: Store> UntilEnd<S> {
         } else {
             None
         }
+    }
+
+    /// Records a request to stop. This must precede the release of the partitions, which forgets their claims.
+    pub(super) fn on_interrupted(&mut self, partitions: &PartitionMachine, is_joined: bool) {
+        // An offset that is below its end now can get there only by a commit of this log's records.
+        let is_conclusive = |(place, end): (&TopicPartition, &i64)| {
+            let stored = partitions.get(place).and_then(|partition| partition.stored);
+            stored.is_some_and(|stored| stored < *end) || self.is_offset_trusted(place, partitions, is_joined)
+        };
+
+        let has_all_topics = matches!(self.outcome_at_end(), SinkOutcome::Reached);
+        self.trusts_last_offsets = Some(has_all_topics && self.ends.iter().all(is_conclusive));
+    }
+
+    /// Returns whether an interrupted run is certain to have reached every end. Its writers must have drained.
+    pub(super) async fn is_interrupted_at_end(&self) -> bool {
+        if self.trusts_last_offsets != Some(true) {
+            return false;
+        }
+
+        let places = Vec::from_iter(self.ends.keys().cloned());
+        let Ok(Ok(rows)) = tokio::time::timeout(LAST_READ_MAX, self.store.rows(&places)).await else {
+            return false;
+        };
+
+        let stored = offsets_by_partition(rows);
+        self.ends.iter().all(|(place, end)| is_far_enough(&stored, place, *end))
     }
 
     /// Returns whether a partition's stored offset can be trusted for `until_end`.
@@ -202,4 +235,12 @@ impl<S: Store> UntilEnd<S> {
             || self.halted_elsewhere.contains(place)
             || stall_table.holds(&StallScope::Topic(Arc::clone(&place.topic)), StallCause::Topic)
     }
+}
+
+fn offsets_by_partition(rows: Vec<Row>) -> HashMap<TopicPartition, i64> {
+    rows.into_iter().map(|row| (row.place, row.offset)).collect()
+}
+
+fn is_far_enough(stored: &HashMap<TopicPartition, i64>, place: &TopicPartition, end: i64) -> bool {
+    end == 0 || stored.get(place).is_some_and(|offset| *offset >= end)
 }

@@ -9,7 +9,7 @@ use super::{InDoubtBatch, WriterLoop, WriterMessage};
 use crate::Account;
 use crate::clients::schemas::AwaitedSchemas;
 use crate::model::accounting::TopicCounts;
-use crate::model::batch::Batch;
+use crate::model::batch::{Batch, Part};
 use crate::model::error::BadRecord;
 use crate::model::record::Record;
 use crate::model::schemas::are_unfetched;
@@ -28,7 +28,7 @@ const SAMPLE_MAX: usize = 1_000;
 impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// Returns the first bad record of each part at which the policy stops its partition.
     fn stopping_records(&self, batch: &Batch, records: &[BadRecord]) -> Vec<BadRecord> {
-        let first_of = |part: &crate::Part| {
+        let first_of = |part: &Part| {
             let own = records.iter().filter(|bad| bad.place == *part.topic_partition());
             own.filter(|bad| part.policy_at(bad.offset, self.settings.policy) == OnBadRecord::Stop)
                 .min_by_key(|bad| bad.offset)
@@ -88,6 +88,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.settings.after_commit.start(batch);
         emit::batch(&self.settings.group, batch);
         self.count_records(batch, topic_counts);
+        self.send_message(WriterMessage::Committed { records: batch.parts().iter().map(Part::read).sum() });
 
         let now = Instant::now();
         for part in batch.parts() {
