@@ -1,20 +1,28 @@
-//! The documented commands take a backup beside a running sink, and restore it under a stopped one.
+//! The documented commands take a backup beside a running sink, and restore it into a new database.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use oncesink_test_support::{programs, url};
+use oncesink_test_support::postgres::Schema;
+use oncesink_test_support::{Servers, programs, url};
 
-use super::{assert_continues_exactly, block, deployment, page, postgres_deployment, run_tool};
-use crate::harness::{Mysql, Sqlite, TIMEOUT, TestDatabase, TestPipeline};
+use super::{assert_continues_exactly, block, deployment, page, run_tool};
+use crate::harness::{Mysql, Sqlite, TIMEOUT, TestDatabase, TestPipeline, on_all};
+
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    a_dump_is_restored_exactly,
+    #[slow_on(mysql, sqlite)]
+    a_dump_from_before_the_internal_tables_is_restored_exactly,
+);
 
 /// A client program of a database, and how its command on the page is adapted to a test.
 struct Client {
     program: PathBuf,
     /// The arguments that select the server and the account.
     options: String,
-    /// The page's name for the database, and what replaces it.
-    database: (&'static str, String),
+    /// What replaces the page's name for the database.
+    database: String,
 }
 
 impl Client {
@@ -25,10 +33,10 @@ impl Client {
         let prefix = format!("$ {name} ");
         let arguments = commands.lines().find_map(|line| line.strip_prefix(&prefix)).expect(&commands);
 
-        let (documented, actual) = &self.database;
-        let adapt = |word: &str| match word.strip_suffix(documented) {
-            Some(option) => format!("{option}'{actual}'"),
-            None => word.to_owned(),
+        let adapt = |word: &str| {
+            let names = ["shop", "shop.db", "shop_restored", "shop_restored.db"];
+            let option = names.iter().find_map(|name| word.strip_suffix(name));
+            option.map_or_else(|| word.to_owned(), |option| format!("{option}'{}'", self.database))
         };
         let arguments = Vec::from_iter(arguments.split(' ').map(adapt)).join(" ");
 
@@ -37,68 +45,134 @@ impl Client {
     }
 }
 
-async fn assert_restore_is_exact<P: TestDatabase>(
-    pipeline: &mut TestPipeline<P>,
-    dump: Client,
-    restore: Client,
-) {
+/// A whole database, with the programs that dump and restore it.
+trait DumpedDatabase: TestDatabase {
+    async fn empty() -> Self {
+        Self::make("dumped").await
+    }
+
+    /// Returns the client that dumps this database, and the one that restores into it.
+    fn clients(&self) -> [Client; 2];
+}
+
+impl DumpedDatabase for Schema {
+    async fn empty() -> Self {
+        Self::in_new_database(Servers::shared().await.postgres(), "dumped").await
+    }
+
+    fn clients(&self) -> [Client; 2] {
+        ["pg_dump", "pg_restore"].map(|name| Client {
+            program: programs::postgres_client(name),
+            options: String::new(),
+            database: self.url().to_owned(),
+        })
+    }
+}
+
+impl DumpedDatabase for Mysql {
+    fn clients(&self) -> [Client; 2] {
+        let root = self.database.root_url();
+        let (host, port) = url::address(&root).rsplit_once(':').unwrap();
+        let account = root.trim_start_matches("mysql://").split('@').next().unwrap();
+        let (user, password) = account.split_once(':').unwrap_or((account, ""));
+
+        ["mysqldump", "mysql"].map(|name| Client {
+            program: programs::mysql_client(name),
+            options: format!(
+                "--no-defaults --host={host} --port={port} --user={user} --password='{password}'"
+            ),
+            database: self.database.name().to_owned(),
+        })
+    }
+}
+
+impl DumpedDatabase for Sqlite {
+    fn clients(&self) -> [Client; 2] {
+        [(); 2].map(|()| Client {
+            program: programs::sqlite3(),
+            options: String::new(),
+            database: self.file.path().display().to_string(),
+        })
+    }
+}
+
+fn dump<P: DumpedDatabase>(pipeline: &TestPipeline<P>, folder: &Path) {
+    let [dump, _] = pipeline.schema.clients();
+    dump.run("pg_dump", folder);
+}
+
+/// Restores the dump into a new database, and points the pipeline at it. Returns the old database.
+async fn restore<P: DumpedDatabase>(pipeline: &mut TestPipeline<P>, folder: &Path) -> P {
+    let restored = P::empty().await;
+    let [_, restore] = restored.clients();
+    restore.run("pg_restore", folder);
+
+    pipeline.url = restored.url().to_owned();
+    std::mem::replace(&mut pipeline.schema, restored)
+}
+
+async fn a_dump_is_restored_exactly<P: DumpedDatabase>() {
+    let mut pipeline = deployment(P::empty().await, "dumped").await;
     let folder = tempfile::tempdir().unwrap();
     let process = pipeline.run();
     pipeline.produce(100).await;
-    dump.run("pg_dump", folder.path());
+    dump(&pipeline, folder.path());
 
     pipeline.produce(10).await;
     pipeline.wait_for_rows(pipeline.expected_rows()).await;
     process.terminate();
     assert_eq!(process.wait_exit(TIMEOUT).await, 0, "{}", process.text());
 
-    restore.run("pg_restore", folder.path());
-    assert!(pipeline.count().await < pipeline.expected_rows(), "the restore must have removed rows");
+    let _old = restore(&mut pipeline, folder.path()).await;
+    assert!(pipeline.count().await < pipeline.expected_rows(), "the dump must lack the last rows");
 
+    pipeline.cli("status").await.assert_success();
+    if P::KIND == "mysql" {
+        pipeline.cli("check").await.assert_failure(3, "--to stored");
+        pipeline.cli("reset ledger @ --to stored --reason restored").await.assert_success();
+    }
     pipeline.cli("check").await.assert_success();
-    assert_continues_exactly(pipeline).await;
+
+    assert_continues_exactly(&mut pipeline).await;
     pipeline.cli("verify").await.assert_success();
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn postgres_dump_is_restored_exactly() {
-    let mut pipeline = postgres_deployment("dumped").await;
-    let [dump, restore] = ["pg_dump", "pg_restore"].map(|name| Client {
-        program: programs::postgres_client(name),
-        options: String::new(),
-        database: ("shop", pipeline.url.clone()),
-    });
-    assert_restore_is_exact(&mut pipeline, dump, restore).await;
-}
+async fn a_dump_from_before_the_internal_tables_is_restored_exactly<P: DumpedDatabase>() {
+    let kafka = Servers::shared().await.kafka();
+    let mut pipeline = TestPipeline::unmigrated_at(kafka, P::empty().await, "predumped", 1).await;
+    pipeline.schema.execute("CREATE TABLE totals (id integer PRIMARY KEY, n bigint)").await;
+    pipeline.schema.execute("INSERT INTO totals VALUES (0, 0)").await;
+    let folder = tempfile::tempdir().unwrap();
+    dump(&pipeline, folder.path());
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow"]
-async fn mysql_dump_is_restored_exactly() {
-    let mut pipeline = deployment(Mysql::make("dumped").await, "dumped").await;
-    let root = pipeline.schema.database.root_url();
-    let (host, port) = url::address(&root).rsplit_once(':').unwrap();
-    let account = root.trim_start_matches("mysql://").split('@').next().unwrap();
-    let (user, password) = account.split_once(':').unwrap_or((account, ""));
+    pipeline.sink_lines = "start = 'none'\nmirror_offsets = true\n\
+                           table = { sql = 'UPDATE totals SET n = n + 1 WHERE id = :partition_id', \
+                           unknown_fields = 'ignore' }"
+        .to_owned();
+    let first_position =
+        block("console", "first start").replace("$ oncesink reset shop orders", "reset ledger @");
+    let first_position = first_position.trim().replace("\"first start\"", "first");
 
-    let [dump, restore] = ["mysqldump", "mysql"].map(|name| Client {
-        program: programs::mysql_client(name),
-        options: format!("--no-defaults --host={host} --port={port} --user={user} --password='{password}'"),
-        database: ("shop", pipeline.schema.database.name().to_owned()),
-    });
-    assert_restore_is_exact(&mut pipeline, dump, restore).await;
-}
+    pipeline.produce(40).await;
+    pipeline.cli("migrate").await.assert_success();
+    pipeline.cli(&first_position).await.assert_success();
+    pipeline.run_until_end().await;
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow"]
-async fn sqlite_backup_is_restored_exactly() {
-    let mut pipeline = deployment(Sqlite::make("dumped").await, "dumped").await;
-    let client = || Client {
-        program: programs::sqlite3(),
-        options: String::new(),
-        database: ("shop.db", pipeline.schema.file.path().display().to_string()),
-    };
-    let (dump, restore) = (client(), client());
-    assert_restore_is_exact(&mut pipeline, dump, restore).await;
+    let _old = restore(&mut pipeline, folder.path()).await;
+    pipeline.produce(10).await;
+    pipeline.cli("status").await.assert_failure(3, "migrate");
+    pipeline.cli("migrate").await.assert_success();
+
+    let refusal = format!(
+        "{}/0 at 40. After a loss, they can be too low. After a restore, they are too high, and the position is \
+         where the sink first began",
+        pipeline.topic
+    );
+    pipeline.cli("run --until-end").await.assert_failure(3, &refusal);
+
+    pipeline.cli(&first_position).await.assert_success();
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.number("SELECT n FROM totals").await, 50);
 }
 
 #[tokio::test(flavor = "multi_thread")]

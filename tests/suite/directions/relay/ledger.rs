@@ -32,6 +32,25 @@ async fn deleted_ledger_stops_the_relay_until_a_reset() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn after_a_loss_of_its_tables_a_relay_continues_with_a_new_ledger() {
+    let pipeline = <RelayPipeline>::new("lost").await;
+    pipeline.write(1..=3).await;
+    pipeline.run_until_end().await;
+
+    crate::harness::drop_internal_tables(&pipeline.db).await;
+    pipeline.db.execute("DROP TABLE oncesink_outbox, oncesink_relays, oncesink_dead_events").await;
+    pipeline.command(&["migrate"]).run(TIMEOUT).await;
+    pipeline.write(4..=6).await;
+    pipeline.assert_command_output(&["run", "--until-end"], PREFLIGHT, "on another database").await;
+
+    pipeline.kafka.delete_topic(&pipeline.ledger()).await;
+    pipeline.assert_command_output(&["migrate"], 0, "created topic").await;
+    pipeline.run_until_end().await;
+    pipeline.assert_published_once(1..=6).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn two_relays_cannot_share_a_name_or_an_outbox() {
     let mut pipeline = <RelayPipeline>::new("twice").await;
     pipeline.write(1..=1).await;
