@@ -10,12 +10,12 @@ pub(crate) mod pauses;
 use std::fmt;
 use std::time::Duration;
 
-use oncesink::internal::command_hints::RECOVERING_OFFSETS;
+use oncesink::internal::command_hints::{RECOVERING_OFFSETS, position_advice};
 use oncesink::internal::custom_sink::stray_commit;
 use oncesink::internal::kafka::{GroupMembers, PartitionBounds, TopicState};
-use oncesink::internal::store::halts::{HaltKind, IF_RENAMED, NeededReset};
+use oncesink::internal::store::halts::{HaltKind, IF_RENAMED, NeededReset, SKIP_EXPIRED};
 use oncesink::internal::store::pauses::{PauseScope, Pauses};
-use oncesink::internal::store::{StoredState, copies, waits_at_record};
+use oncesink::internal::store::{StoredState, waits_at_record};
 use oncesink::store::operator_rules::{LockedRow, StatusRow};
 use oncesink::{TopicPartition, Topics, command_hints};
 use serde::{Deserialize, Serialize};
@@ -48,8 +48,6 @@ pub(crate) struct PartitionFacts<'f> {
     pub(crate) needs_position: bool,
     /// Whether the partition lacks its row, although the record of its topic includes it.
     pub(crate) is_row_deleted: bool,
-    /// Whether no partition of the topic has a row, as after a move to a copy with another name.
-    pub(crate) is_topic_without_rows: bool,
     /// Whether the stored offset is known to belong to another Kafka cluster.
     pub(crate) is_other_cluster: bool,
     /// The pauses that apply to partitions without a stored offset.
@@ -81,7 +79,6 @@ impl<'f> PartitionFacts<'f> {
             start: None,
             needs_position: false,
             is_row_deleted: false,
-            is_topic_without_rows: false,
             is_other_cluster: false,
             pauses: None,
             wide_pauses: &[],
@@ -122,7 +119,8 @@ impl<'f> PartitionFacts<'f> {
 
     fn skip(&self, row: &StatusRow) -> SuggestedCommand {
         let options = format!("--expect {} {REASON}", row.offset);
-        self.advice("To skip the bad record", "skip", self.place, &options)
+        let skip = self.advice("To skip the bad record", "skip", self.place, &options);
+        SuggestedCommand { cost: Some("which loses it".to_owned()), ..skip }
     }
 
     fn reset(&self, needed: NeededReset, row: &StatusRow) -> SuggestedCommand {
@@ -135,7 +133,7 @@ impl<'f> PartitionFacts<'f> {
     }
 
     fn skip_expired(&self, row: &StatusRow) -> SuggestedCommand {
-        let purpose = "The stored offset has expired. To continue at the oldest record".to_owned();
+        let purpose = format!("The stored offset has expired. {SKIP_EXPIRED}");
         SuggestedCommand { purpose, ..self.reset(NeededReset::Earliest, row) }
     }
 
@@ -214,11 +212,15 @@ impl fmt::Display for PartitionState {
     }
 }
 
-/// A command to suggest. It is displayed as "PURPOSE, run: COMMAND".
+/// A command to suggest. It is displayed as "PURPOSE, COST, run: COMMAND".
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SuggestedCommand {
     pub(crate) purpose: String,
     pub(crate) command: String,
+    /// What the command loses, if its purpose does not say so. People are shown such a command after the others,
+    /// whereas the order in JSON stays as scripts know it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) cost: Option<String>,
     /// Set if the command resumes one partition.
     #[serde(skip)]
     resume: Option<ResumeCommandParts>,
@@ -233,7 +235,7 @@ struct ResumeCommandParts {
 
 impl SuggestedCommand {
     pub(crate) fn new(purpose: &str, command: String) -> Self {
-        Self { purpose: purpose.to_owned(), command, resume: None }
+        Self { purpose: purpose.to_owned(), command, cost: None, resume: None }
     }
 
     /// Returns the same advice for other partitions or topics, if its command accepts several.
@@ -245,7 +247,8 @@ impl SuggestedCommand {
 
 impl fmt::Display for SuggestedCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}, run: {}", self.purpose, self.command)
+        let cost = self.cost.as_ref().map(|cost| format!(", {cost}")).unwrap_or_default();
+        write!(f, "{}{cost}, run: {}", self.purpose, self.command)
     }
 }
 
@@ -305,21 +308,11 @@ pub(crate) fn diagnose(facts: &PartitionFacts<'_>) -> PartitionDiagnosis {
             &options,
         );
         diagnosis.set(PartitionState::Stopped, Some(&reason), Some(advice));
-
-        if facts.is_topic_without_rows {
-            let start = copies::start_command(facts.sink.unwrap_or("SINK"), &facts.place.topic);
-            diagnosis.alternatives.push(SuggestedCommand::new(copies::ONLY_NEW_RECORDS, start));
-        }
     } else if facts.row.is_none() && pause.is_some() {
         diagnosis.set(PartitionState::Paused, pause, Some(facts.end_pause(pause)));
     } else if facts.needs_position {
-        let reason = format!(
-            "it has no stored offset, and start is \"none\". If the offsets were lost, see {RECOVERING_OFFSETS}"
-        );
-        let purpose =
-            "To fill an empty target by writing every record, including any that was written before";
-        let advice = facts.reset_topic(purpose, "earliest");
-        diagnosis.set(PartitionState::Stopped, Some(&reason), Some(advice));
+        let reason = format!("it has no stored offset, and start is \"none\". {}", position_advice());
+        diagnosis.set(PartitionState::Stopped, Some(&reason), None);
     } else if !facts.row.is_some_and(|row| needs_operator(facts, row, ends, &mut diagnosis)) {
         diagnose_process(facts, &mut diagnosis);
     }
@@ -413,6 +406,9 @@ fn needs_operator(
         (Some(HaltKind::Renamed), _) => {
             let advice = facts.reset_topic(IF_RENAMED, "stored");
             diagnosis.set(PartitionState::Refused, reason, Some(advice));
+        }
+        (Some(HaltKind::NeedsReset(NeededReset::Earliest)), _) if is_expired => {
+            diagnosis.set(PartitionState::Stopped, reason, Some(facts.skip_expired(row)));
         }
         (Some(HaltKind::NeedsReset(needed)), _) => {
             diagnosis.set(PartitionState::Stopped, reason, Some(facts.reset(needed, row)));

@@ -2,11 +2,11 @@
 //!
 //! Everything is checked before anything is changed. A partition that only a reset can help is not resumed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink::config::{OnExpired, SinkSection};
-use oncesink::internal::kafka::PartitionBounds;
-use oncesink::internal::store::halts::HaltKind;
+use oncesink::internal::kafka::{PartitionBounds, TopicFacts};
+use oncesink::internal::store::halts::{HaltKind, NeededReset};
 use oncesink::internal::store::pauses::{PauseScope, Pauses};
 use oncesink::position::StartPolicy;
 use oncesink::store::operator_rules::{CommandError, LockedRow, StatusRow, resumed, standing};
@@ -100,7 +100,11 @@ pub(crate) async fn run(context: &CommandContext, resume: &ResumeArgs) -> Result
                 );
                 BTreeMap::new()
             });
-            store_result(sink, ResumePlan::new(sink, &scopes, &rows, &expired, pauses, controls.is_some()))?
+            let topics = topics_with_stored_advice(context, &rows).await;
+            store_result(
+                sink,
+                ResumePlan::new(sink, &scopes, &rows, &expired, &topics, pauses, controls.is_some()),
+            )?
         }
     };
     let ends =
@@ -163,6 +167,27 @@ async fn expired(
     Ok(expired.collect())
 }
 
+/// Returns the state of each topic whose rows name an offset to reset to, which a recreation makes meaningless.
+async fn topics_with_stored_advice(context: &CommandContext, rows: &[StatusRow]) -> Vec<TopicFacts> {
+    let names_offset = |row: &&StatusRow| {
+        let kind = HaltKind::of(row.state.as_deref(), row.state_reason.as_deref());
+        matches!(
+            kind,
+            Some(
+                HaltKind::NeedsReset(NeededReset::Back(_) | NeededReset::Forward(_)) | HaltKind::StrayCommit
+            )
+        )
+    };
+    let names = BTreeSet::from_iter(rows.iter().filter(names_offset).map(|row| row.place.topic.clone()));
+    if names.is_empty() {
+        return Vec::new();
+    }
+
+    // Without Kafka, `reset` cannot run either, and it warns about a recreated topic once it can.
+    let Ok(monitor) = cluster::monitor(&context.config.kafka) else { return Vec::new() };
+    monitor.topics(&Vec::from_iter(names)).await.unwrap_or_default()
+}
+
 async fn accept_damage(context: &CommandContext, sink: &SinkSection, reason: &str) -> Result<Exit, CliError> {
     let (store, name) = (context.store(sink)?, &sink.name);
     let controls = store.controls().ok_or_else(|| unsupported(sink, "resume --accept-damage"))?;
@@ -192,6 +217,7 @@ impl ResumePlan {
         scopes: &[PauseScope],
         rows: &[StatusRow],
         expired: &BTreeMap<TopicPartition, PartitionBounds>,
+        topics: &[TopicFacts],
         mut pauses: Pauses,
         has_controls: bool,
     ) -> Result<Self, CommandError> {
@@ -204,7 +230,7 @@ impl ResumePlan {
 
             let (resumable, hopeless) = (plan.partitions.len(), plan.not_resumed.len());
             let rows = Vec::from_iter(rows.iter().filter(|row| scope.contains(&row.place)));
-            rows.iter().for_each(|row| plan.add(sink, row, expired.get(&row.place)));
+            rows.iter().for_each(|row| plan.add(sink, row, expired.get(&row.place), topics));
             // The pause of a partition that has a row ends with the event of that row.
             let is_one_row = matches!(scope, PauseScope::Partition(_)) && plan.partitions.len() > resumable;
             let is_all_expired =
@@ -242,7 +268,13 @@ impl ResumePlan {
         Ok(plan)
     }
 
-    fn add(&mut self, sink: &SinkSection, row: &StatusRow, expired: Option<&PartitionBounds>) {
+    fn add(
+        &mut self,
+        sink: &SinkSection,
+        row: &StatusRow,
+        expired: Option<&PartitionBounds>,
+        topics: &[TopicFacts],
+    ) {
         match HaltKind::of(row.state.as_deref(), row.state_reason.as_deref()) {
             None => {}
             Some(kind)
@@ -259,6 +291,10 @@ impl ResumePlan {
                     sink: Some(&sink.name),
                     row: Some(row),
                     ends: expired,
+                    topic: topics
+                        .iter()
+                        .find(|topic| topic.name == row.place.topic)
+                        .map(|topic| &topic.state),
                     ..PartitionFacts::new(&row.place)
                 });
                 let advice = diagnosis.advice.map(|advice| format!(". {advice}")).unwrap_or_default();

@@ -346,8 +346,6 @@ fn partition_status(
         waits_for_transaction,
         sink: stored.name.as_deref(),
         is_row_deleted,
-        is_topic_without_rows: is_row_deleted
-            && stored.rows.iter().flatten().all(|row| row.place.topic != partition.topic),
         is_other_cluster: is_other_cluster(stored.clusters.get(partition).map(String::as_str), &cluster.id),
         pauses: Some(&stored.pauses),
         topic: cluster.topics.get(&partition.topic),

@@ -22,12 +22,23 @@ use super::store::{AnyStore, StoreAdapter};
 
 /// What opening a sink shows about its targets.
 pub(crate) struct InspectedTargets {
-    /// See [`Sink::can_duplicate`]. It is assumed of a handler and of a missing connector.
-    pub(crate) can_duplicate: bool,
+    pub(crate) repetition: Repetition,
+    /// See [`Sink::infers_rows`]. It is true of a handler and of a missing connector.
+    pub(crate) infers_rows: bool,
     /// Each topic with its target.
     pub(crate) targets: Vec<(Arc<str>, String)>,
     pub(crate) warnings: BTreeSet<TableWarning>,
     pub(crate) sharing: SessionSharing,
+}
+
+/// What is known about the effect of writing a record twice.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Repetition {
+    Harmless,
+    /// See [`Sink::can_duplicate`]. It is assumed of a handler and of a missing connector.
+    Harmful,
+    /// Only [`Sink::holds_rows`] can tell, if the custom sink implements it.
+    Unknown,
 }
 
 /// A connector, which is a sink type together with its store type, as a trait object.
@@ -227,7 +238,8 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
                 targets,
                 warnings: BTreeSet::new(),
                 sharing: SessionSharing::Writer,
-                can_duplicate: true,
+                repetition: Repetition::Harmful,
+                infers_rows: true,
             });
         }
 
@@ -242,12 +254,22 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
 
         let targets = Vec::from_iter(topics.iter().map(|topic| (Arc::clone(topic), opened.target(topic))));
         let sharing = if K::IS_BUILT_IN { store.session_sharing() } else { SessionSharing::Writer };
-        let can_duplicate = self.config.is_some() || topics.iter().any(|topic| opened.can_duplicate(topic));
+
+        let is_handler = self.config.is_some();
+        let repetition = if is_handler || topics.iter().any(|topic| opened.can_duplicate(topic)) {
+            Repetition::Harmful
+        } else if K::IS_BUILT_IN {
+            Repetition::Harmless
+        } else {
+            Repetition::Unknown
+        };
+
         Ok(InspectedTargets {
             warnings: TableWarning::all(&opened, &targets),
             targets,
             sharing,
-            can_duplicate,
+            repetition,
+            infers_rows: is_handler || topics.iter().any(|topic| opened.infers_rows(topic)),
         })
     }
 

@@ -13,6 +13,7 @@ mod tests;
 use oncesink::config::{Config, SinkKind, SinkSection};
 
 use self::connector::AnyConnector;
+pub(crate) use self::connector::{InspectedTargets, Repetition};
 pub(crate) use self::entry::RegistryEntry;
 pub(crate) use self::preview::{SampledRecords, TopicPreview};
 pub(crate) use self::relay::AnyRelay;

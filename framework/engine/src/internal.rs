@@ -25,7 +25,7 @@ pub mod attempt {
 pub mod command_hints {
     pub use crate::util::command_hints::{
         DEFAULT_CONFIG, RECOVERING_OFFSETS, migrate_advice, name_config, name_implied_sinks, name_program,
-        program, quoted,
+        position_advice, program, quoted,
     };
 }
 

@@ -200,7 +200,7 @@ pub(super) async fn describe_other_cluster(
     })?;
     Some(format!(
         "topic {topic}: its stored offsets were moved to a copy, or were deleted. If they were lost, see \
-         {RECOVERING_OFFSETS}. {}",
-        copies::advice_without_offsets(&sink.name, topic)
+         {RECOVERING_OFFSETS}. To continue in a mirrored copy, run: {}",
+        copies::move_command(&sink.name)
     ))
 }

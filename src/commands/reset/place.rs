@@ -18,7 +18,7 @@ use crate::commands::{CommandContext, operator_name};
 use crate::exit::CliError;
 use crate::output::counted;
 use crate::partition_selector::PartitionSelector;
-use crate::registry::AnyStore;
+use crate::registry::{AnyStore, InspectedTargets, Repetition};
 
 /// The planned reset of one topic or partition from the command line.
 pub(super) struct PlannedReset {
@@ -30,8 +30,9 @@ pub(super) struct PlannedReset {
     pub(super) ends: Vec<PartitionBounds>,
     /// The next offset to read after the reset, for each of `partitions`.
     pub(super) to: Vec<i64>,
-    /// Whether the target is harmed by a record that is written twice.
-    pub(super) can_duplicate: bool,
+    pub(super) repetition: Repetition,
+    /// Whether the sink only concludes that its target has rows, without seeing them.
+    pub(super) infers_rows: bool,
     pub(super) guards: ResetGuards,
 }
 
@@ -60,9 +61,10 @@ impl PlannedReset {
         };
 
         let name = place.topic.as_str().into();
-        let (identity, can_duplicate) = inspect_target(context, sink, &place.topic).await?;
-        let topic = TopicIdentity { name, id, target: identity.into() };
-        let can_duplicate = can_duplicate || sink.target.cluster().is_some();
+        let inspected = inspect_target(context, sink, &place.topic).await?;
+        let topic = TopicIdentity { name, id, target: stored_name(sink, &inspected).into() };
+        let repetition =
+            if sink.target.cluster().is_some() { Repetition::Harmful } else { inspected.repetition };
         Ok(Self {
             place,
             topic,
@@ -70,7 +72,8 @@ impl PlannedReset {
             partitions,
             ends,
             to,
-            can_duplicate,
+            repetition,
+            infers_rows: inspected.infers_rows,
             guards: ResetGuards::default(),
         })
     }
@@ -86,17 +89,23 @@ impl PlannedReset {
         let is_latest = target == ResetPosition::Policy(StartPolicy::Latest);
         let guard = |(place, to): (&TopicPartition, &i64)| {
             let row = stored.rows.iter().find(|row| row.place == *place);
+            let is_other_log = row.is_some_and(|row| {
+                stored.is_foreign(place) || duplicates::is_for_earlier_topic(row, &self.topic.id)
+            });
             let stays_or_advances = row.map_or(is_latest, |row| {
-                let is_other_log =
-                    stored.is_foreign(place) || duplicates::is_for_earlier_topic(row, &self.topic.id);
                 // What a process writes to another table is still missing from this one.
                 let is_same_target = row.sink.as_deref().is_none_or(|sink| *sink == *self.topic.target);
                 row.offset <= *to && !is_other_log && (is_same_target || is_latest)
             });
+            let may_do_harm = match self.repetition {
+                Repetition::Harmless => false,
+                Repetition::Harmful => true,
+                Repetition::Unknown => !is_other_log,
+            };
 
             if stays_or_advances {
                 Some((place.partition, ResetGuard::NeverLower))
-            } else if self.can_duplicate && !has_consent {
+            } else if may_do_harm && !has_consent {
                 Some((place.partition, ResetGuard::LowerOnlyFrom(row.map(|row| row.offset))))
             } else {
                 None
@@ -126,6 +135,7 @@ impl PlannedReset {
         store: &dyn AnyStore,
         group: &str,
         to: Option<&ResetTarget<'_>>,
+        guards: &ResetGuards,
     ) -> Result<Vec<OffsetMove>, CommandError> {
         let mut rows = store.status(group).await?;
         rows.retain(|row| row.place.topic == self.topic.name);
@@ -133,7 +143,7 @@ impl PlannedReset {
         let mut moves = match to {
             Some(ResetTarget::One { partition, expect, to }) => {
                 let count = store.recorded(std::slice::from_ref(&self.topic.name)).await?.pop().flatten();
-                let count = self.guards.count_to_record(count).or(count);
+                let count = guards.count_to_record(count).or(count);
                 let row = rows.into_iter().find(|row| row.place.partition == *partition);
                 let row = row.map(|row| LockedRow { offset: row.offset, state: row.state });
                 let place = TopicPartition::new(self.topic.name.clone(), *partition);
@@ -160,7 +170,7 @@ impl PlannedReset {
             }
         }?;
 
-        self.guards.apply(&mut moves)?;
+        guards.apply(&mut moves)?;
         Ok(moves)
     }
 
@@ -207,22 +217,22 @@ pub(super) async fn identity(
     sink: &SinkSection,
     topic: &str,
 ) -> Result<String, CliError> {
-    Ok(inspect_target(context, sink, topic).await?.0)
+    Ok(stored_name(sink, &inspect_target(context, sink, topic).await?))
 }
 
-/// Returns the [`identity`], and whether the target is harmed by a record that is written twice.
 async fn inspect_target(
     context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
-) -> Result<(String, bool), CliError> {
-    let inspected =
-        context.registry.connector(sink)?.inspect(sink, &[topic.into()], &operator_name()).await.map_err(
-            |error| CliError::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown())),
-        )?;
-    let identity =
+) -> Result<InspectedTargets, CliError> {
+    let inspected = context.registry.connector(sink)?.inspect(sink, &[topic.into()], &operator_name()).await;
+    inspected.map_err(|error| CliError::preflight(format!("{}: {}: {error}", sink.name, sink.target.shown())))
+}
+
+fn stored_name(sink: &SinkSection, inspected: &InspectedTargets) -> String {
+    let name =
         inspected.targets.first().map(|(_, target)| StoredSinkName::new(&sink.name, target).to_string());
-    Ok((identity.unwrap_or_default(), inspected.can_duplicate))
+    name.unwrap_or_default()
 }
 
 /// Returns the start policy that is stored with the topic's partition count. If `--to` is not a policy, the

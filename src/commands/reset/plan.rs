@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use oncesink::config::SinkSection;
 use oncesink::internal::kafka::Monitor;
 use oncesink::internal::offsets::undo::ResetOutcome;
-use oncesink::internal::store::StoredSinkName;
+use oncesink::internal::store::{ResetGuards, StoredSinkName};
 use oncesink::position::StartPolicy;
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{CommandError, ResetRequest};
@@ -16,16 +16,19 @@ use oncesink::store::operator_rules::{CommandError, ResetRequest};
 use super::other_log::{StoredOffsets, warn_about_originals};
 use super::place::{PlannedReset, policy};
 use super::prompt::DeletionPrompt;
-use super::refusals::{refuse_collisions, refuse_duplicates, refuse_other_cluster};
+use super::refusals::{holds_rows, refuse_collisions, refuse_duplicates, refuse_other_cluster};
 use super::report::ResetReport;
 use super::rows::{self, PlannedDeletion};
-use super::warnings::{Reload, warn_about_lost_offsets};
+use super::warnings::{Reload, warn_about_lost_offsets, warn_about_old_offset};
 use crate::arguments::{ResetArgs, ResetPosition};
 use crate::commands::shared::{cluster, pauses, tables};
 use crate::commands::{CommandContext, store_result, with_sink};
 use crate::exit::CliError;
 use crate::partition_selector::PartitionSelector;
-use crate::registry::AnyStore;
+use crate::registry::{AnyStore, Repetition};
+
+/// How often a custom sink is asked again whether its target has rows, while it keeps committing.
+const RECHECKS: u32 = 10;
 
 /// A reset that has passed its checks.
 pub(super) struct ResetPlan<'c> {
@@ -121,8 +124,10 @@ impl<'c> ResetPlan<'c> {
         for planned in &self.resets {
             warn_about_originals(sink, &planned.topic, stored);
             if target != ResetPosition::Policy(StartPolicy::Latest) {
-                if !arguments.write_again {
-                    warn_about_lost_offsets(sink, planned, target, stored);
+                if matches!(target, ResetPosition::Offset(_)) {
+                    warn_about_old_offset(planned, stored);
+                } else if !arguments.write_again {
+                    warn_about_lost_offsets(sink, planned, stored);
                 }
 
                 let reload = Reload::new(&planned.topic, &planned.partitions, &planned.to, stored);
@@ -165,7 +170,7 @@ impl<'c> ResetPlan<'c> {
                 Some(deletion) => {
                     self.delete(planned, deletion, (!arguments.dry_run).then_some(prompt)).await
                 }
-                None => self.move_offsets(planned).await,
+                None => self.move_offsets_and_recheck(planned).await,
             };
             let outcome = store_result(sink, outcome).map_err(|failed| report.with_progress(failed))?;
             report.add_outcome(&planned.place.topic, &outcome, prompt);
@@ -194,23 +199,54 @@ impl<'c> ResetPlan<'c> {
         prompt: Option<&DeletionPrompt>,
     ) -> Result<ResetOutcome, CommandError> {
         let request = self.request(planned);
-        let moves = planned.planned_moves(&*self.store, &self.sink.group, Some(&request.to)).await?;
+        let moves =
+            planned.planned_moves(&*self.store, &self.sink.group, Some(&request.to), &planned.guards).await?;
 
         deletion.run(self.context, self.arguments, &request, moves, &planned.ends, prompt).await
     }
 
+    /// Resets the offsets of a place. If a custom sink has committed since its target was checked, this asks it
+    /// again whether the target has rows, and the refusal stands only if it has.
+    async fn move_offsets_and_recheck(&self, planned: &PlannedReset) -> Result<ResetOutcome, CommandError> {
+        let topic = &planned.place.topic;
+        let mut guards = planned.guards.clone();
+
+        for _ in 0..RECHECKS {
+            let result = self.move_offsets(planned, &guards).await;
+            if planned.repetition != Repetition::Unknown || !matches!(result, Err(CommandError::Refused(_))) {
+                return result;
+            }
+
+            let rows = self.store.status(&self.sink.group).await.unwrap_or_default();
+            let is_overtaken = guards.renew(rows.iter().filter(|row| *row.place.topic == **topic));
+            if !is_overtaken || !matches!(holds_rows(self.context, self.sink, topic).await, Ok(false)) {
+                return result;
+            }
+        }
+
+        // The sink commits faster than it can be asked, and none of those commits has left rows that it reports.
+        guards.allow_any_offset();
+        self.move_offsets(planned, &guards).await
+    }
+
     /// Resets the offsets of a place, and leaves its rows alone.
-    async fn move_offsets(&self, planned: &PlannedReset) -> Result<ResetOutcome, CommandError> {
+    async fn move_offsets(
+        &self,
+        planned: &PlannedReset,
+        guards: &ResetGuards,
+    ) -> Result<ResetOutcome, CommandError> {
         let group = &self.sink.group;
         let request = self.request(planned);
         let keeps_offsets = self.target == ResetPosition::Stored;
 
         let moves = if self.arguments.dry_run {
-            planned.planned_moves(&*self.store, group, (!keeps_offsets).then_some(&request.to)).await?
+            planned
+                .planned_moves(&*self.store, group, (!keeps_offsets).then_some(&request.to), guards)
+                .await?
         } else if keeps_offsets {
             self.store.take_over(group, request.topic, request.cluster_id, request.reason).await?
         } else {
-            self.store.reset(group, &request, &planned.guards).await?
+            self.store.reset(group, &request, guards).await?
         };
         Ok(ResetOutcome { moves, ..ResetOutcome::default() })
     }

@@ -2,6 +2,7 @@
 
 use oncesink::command_hints;
 use oncesink::config::SinkSection;
+use oncesink::internal::command_hints::RECOVERING_OFFSETS;
 use oncesink::internal::kafka::Monitor;
 use oncesink::internal::store::{StoredSinkName, copies};
 use oncesink::store::operator_rules::OffsetMove;
@@ -107,15 +108,18 @@ pub(super) async fn refuse_duplicates(
         let rows = if sink.target.cluster().is_some() { "records" } else { "rows" };
         let finding = if planned.topic.target.is_empty() {
             "this program cannot check the target, because it has no connector of that kind".to_owned()
+        } else if planned.infers_rows {
+            format!("they may have been applied to {table} already")
         } else {
             format!("{table} already contains {rows}")
         };
         let advice = if stored.has_topic(topic) {
             advice_for_rereading(context, sink, topic).await
         } else if stored.foreign().next().is_none() {
-            "The topic has no stored offsets. If its records have not been written, add --write-again, which \
-             duplicates any that have"
-                .to_owned()
+            format!(
+                "The topic has no stored offsets. If they were lost, see {RECOVERING_OFFSETS}. If its records \
+                 have not been written, add --write-again, which duplicates any that have"
+            )
         } else {
             let find = format!("reset {} {topic} --to copy --from OLD_CONFIG --reason \"...\"", sink.name);
             format!(
@@ -144,9 +148,14 @@ async fn advice_for_rereading(context: &CommandContext, sink: &SinkSection, topi
         }
         _ => "",
     };
+    let reload = match sink.target.cluster() {
+        Some(_) => "",
+        None => "To empty the table and fill it again, see docs/operations/rebuilding.md#reloading-a-table. ",
+    };
+
     format!(
-        "Without a reset, the sink continues from its stored offsets. {undo}To duplicate whatever rows or amounts \
-         the target still has of those records, add --write-again"
+        "Without a reset, the sink continues from its stored offsets. {reload}{undo}To duplicate whatever rows or \
+         amounts the target still has of those records, add --write-again"
     )
 }
 

@@ -7,41 +7,59 @@ use oncesink::internal::store::events::EventKind;
 use oncesink::letters::{DeadLetterFilter, REPLAYED};
 use oncesink::position::Interval;
 use oncesink::store::TopicIdentity;
-use oncesink::store::operator_rules::CommandError;
+use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::{TopicPartition, command_hints};
 
 use super::other_log::StoredOffsets;
 use super::place::PlannedReset;
 use super::prompt::warn;
 use super::refusals::holds_rows;
-use crate::arguments::ResetPosition;
 use crate::commands::CommandContext;
 use crate::commands::shared::duplicates::is_for_earlier_topic;
 use crate::output::counted;
-use crate::registry::AnyStore;
+use crate::registry::{AnyStore, Repetition};
 
-/// Warns if a reset lifts the protection against lost offsets. Without them, nothing shows whether custom SQL
-/// or an update has applied a record.
-pub(super) fn warn_about_lost_offsets(
-    sink: &SinkSection,
-    planned: &PlannedReset,
-    target: ResetPosition,
-    stored: &StoredOffsets,
-) {
-    let is_protected = sink.requires_offsets() || sink.mirror_offsets;
-    if !is_protected || !planned.can_duplicate || stored.has_topic(&planned.place.topic) {
+/// Warns if a reset gives a position to partitions whose offsets may have been lost. Nothing shows then whether
+/// custom code or an update has applied a record.
+pub(super) fn warn_about_lost_offsets(sink: &SinkSection, planned: &PlannedReset, stored: &StoredOffsets) {
+    let may_repeat = match planned.repetition {
+        Repetition::Harmless => false,
+        Repetition::Harmful => planned.infers_rows || sink.requires_offsets() || sink.mirror_offsets,
+        Repetition::Unknown => true,
+    };
+    if !may_repeat || !stored.is_listed {
         return;
     }
 
-    let records = planned.count_duplicates(&stored.rows, matches!(target, ResetPosition::Offset(_)));
+    let is_stored = |place: &TopicPartition| stored.rows.iter().any(|row| row.place == *place);
+    let moves = planned.partitions.iter().zip(&planned.ends).zip(&planned.to);
+    let unknown = moves.filter(|((place, _), _)| !is_stored(place));
+    let records: i64 = unknown.map(|((_, ends), to)| (ends.last_stable - to).max(0)).sum();
+
     if records > 0 {
         warn(&format!(
-            "{} has no stored offsets, and the sink will write up to {} that Kafka has now. If the offsets \
-             were lost, it can apply them a second time. In that case, keep the sink stopped, and see \
-             {RECOVERING_OFFSETS}",
+            "{} lacks stored offsets, and the sink will write up to {} that Kafka has now. If the offsets were \
+             lost, it can apply them a second time. A waiting process starts at once after this reset, so in \
+             that case, stop it and see {RECOVERING_OFFSETS}",
             planned.place,
             counted(records, "record")
         ));
+    }
+}
+
+/// Warns if an explicit offset skips records of a recreated topic, as the offset of the deleted one would.
+pub(super) fn warn_about_old_offset(planned: &PlannedReset, stored: &StoredOffsets) {
+    for ((place, ends), to) in planned.partitions.iter().zip(&planned.ends).zip(&planned.to) {
+        let is_recreated =
+            |row: &StatusRow| row.place == *place && is_for_earlier_topic(row, &planned.topic.id);
+        if *to > ends.log_start && !stored.is_foreign(place) && stored.rows.iter().any(is_recreated) {
+            warn(&format!(
+                "{place}: the topic was created again, so its earlier offsets mean nothing. The sink will not \
+                 write offsets {} to {} of the new topic",
+                ends.log_start,
+                to - 1
+            ));
+        }
     }
 }
 

@@ -106,10 +106,12 @@ fn advice(report: &StatusReport) -> Vec<String> {
         let has_other_note = line.effective_state == PartitionState::NoProcess
             && report.without_process.contains(&line.sink)
             || report.pauses.iter().any(|pause| is_paused_by(line, pause));
-        let commands = match shared_fixes.get(&(Some(&line.sink), line.place().to_string())) {
+        let mut commands = match shared_fixes.get(&(Some(&line.sink), line.place().to_string())) {
             Some(fixes) => Vec::from_iter(*fixes),
             None => Vec::from_iter(line.advice.iter().chain(&line.alternatives)),
         };
+        commands.sort_by_key(|command| command.cost.is_some());
+
         let Some(advice) = commands.first().copied().filter(|_| !has_other_note) else { continue };
         let position = *index.entry((&line.sink, &advice.command)).or_insert(groups.len());
         match groups.get_mut(position) {
@@ -237,7 +239,7 @@ mod tests {
             "SINK  PARTITION  STORED  LAG  STATE    MOVED      OWNER  REASON\n\
              s     t/0        7       ?    stopped  5 min ago  -      field \"a\"\\u{1b}\n\
              s: t/0 is stopped.\n  After fixing the cause, run: oncesink resume s t/0\n  \
-             To skip the bad record, run: oncesink skip s t/0 --expect 7 --reason \"...\""
+             To skip the bad record, which loses it, run: oncesink skip s t/0 --expect 7 --reason \"...\""
         );
         assert_eq!(lag(&line(0, Some("one"))), "beyond the end");
     }
@@ -246,8 +248,7 @@ mod tests {
     fn the_partitions_of_a_recreated_topic_share_one_command_and_have_no_lag() {
         let text = rendered((0..3).map(|partition| line(partition, Some("two"))).collect());
         let notes = "s: t/0 and 2 more are refused.\n  \
-                     To start at the earliest record, which gives up the unread records that Kafka has \
-                     deleted, and repeats any that the target already has, \
+                     To start over, which repeats any records that the target already has, \
                      run: oncesink reset s t --to earliest --reason \"...\"\n\
                      s: t: 3 new dead letters, see: oncesink dead-letters list s";
         assert!(text.ends_with(notes) && !text.contains("resume"), "{text}");

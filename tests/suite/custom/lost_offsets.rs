@@ -26,12 +26,16 @@ on_all!(
     the_mirror_protects_sums,
     #[slow_on(mysql, sqlite)]
     an_unprotected_handler_starts_again_in_a_recreated_database,
+    #[slow_on(postgres, mysql)]
+    deleted_offset_rows_get_no_command_that_repeats_records,
 );
 
 const CUSTOM_SQL: &str = "table = { sql = 'UPDATE totals SET n = n + 1 WHERE id = :partition_id', \
                           unknown_fields = 'ignore' }";
 const SUMS: &str = "table = { table = 'totals', unknown_fields = 'ignore', columns.id = 'value.partition_id', \
                     columns.n = { constant = 1, add = true } }";
+
+const WARNING: &str = "it can apply them a second time. A waiting process starts at once";
 
 /// The number of records that each partition has before the loss. The page's commands name these offsets.
 const WRITTEN: [i64; 2] = [60, 58];
@@ -58,7 +62,9 @@ impl Protection {
         match self {
             Self::StartNone => format!("has no stored offsets for {topic}, and start is"),
             Self::Mirror => {
-                format!("lower bound, since the mirror can lag: {topic}/0 at 60, {topic}/1 at 58")
+                format!(
+                    "its mirrored offsets: {topic}/0 at 60, {topic}/1 at 58. After a loss, they can be too low"
+                )
             }
         }
     }
@@ -97,7 +103,7 @@ async fn wait_for_log(process: &Process, text: String) {
     process.wait_for_line(move |line| line.text.contains(&text), TIMEOUT).await;
 }
 
-/// Returns the commands of the page's recovery that create the tables and set the positions.
+/// Returns the commands of the page's recovery that precede the start of the sink.
 fn recovery_commands(topic: &str) -> Vec<Vec<String>> {
     let page = Page::read("docs/operations/backups.md");
     let (_, section) = page.text.split_once("\n## Recovering lost offsets\n").expect("the section");
@@ -109,7 +115,7 @@ fn recovery_commands(topic: &str) -> Vec<Vec<String>> {
         let reason = reason.strip_suffix('"');
         command.split(' ').chain(reason).map(str::to_owned).collect()
     };
-    lines.take_while(|line| *line != "check").map(words).collect()
+    lines.take_while(|line| *line != "run").map(words).collect()
 }
 
 /// Runs a command of the standard binary for a sink of this kind.
@@ -122,6 +128,10 @@ async fn recover<P: TestDatabase>(pipeline: &TestPipeline<P>, kind: &str) {
     for words in recovery_commands(&pipeline.topic) {
         operate(pipeline, kind, &words).await.assert_success();
     }
+}
+
+fn assert_names_no_repeating_command(text: &str) {
+    assert!(!text.contains("--to earliest") && !text.contains("--write-again"), "{text}");
 }
 
 async fn assert_mapping_is_protected<P: TestDatabase>(mapping: &str, protection: Protection) {
@@ -159,10 +169,15 @@ async fn assert_mapping_is_protected<P: TestDatabase>(mapping: &str, protection:
     for command in ["run --until-end", "check"] {
         pipeline.cli(command).await.assert_failure(3, &protection.refusal(&topic));
     }
+    assert_names_no_repeating_command(&process.text());
+    for command in ["run --until-end", "check", "status", "status --json"] {
+        let shown = pipeline.cli(command).await;
+        assert_names_no_repeating_command(&(shown.out + &shown.err));
+    }
     assert_eq!(totals(&pipeline).await, WRITTEN);
 
     let start_over = pipeline.cli("reset ledger @ --to earliest --dry-run").await;
-    assert!(start_over.err.contains("it can apply them a second time"), "{}", start_over.err);
+    assert!(start_over.err.contains(WARNING), "{}", start_over.err);
     start_over.assert_success();
 
     recover(&pipeline, P::KIND).await;
@@ -206,6 +221,7 @@ async fn assert_handler_is_protected<P: BankDatabase>(protection: Protection) {
 
     let refusal = in_time(consumer.run_to_end()).await.unwrap_err().to_string();
     assert!(refusal.contains(&protection.refusal(&pipeline.topic)), "{refusal}");
+    assert_names_no_repeating_command(&refusal);
     assert_eq!(totals(&pipeline).await, WRITTEN);
 
     let start_over = ["reset", "ledger", &pipeline.topic, "--to", "earliest", "--dry-run"].map(str::to_owned);
@@ -249,4 +265,35 @@ async fn an_unprotected_handler_starts_again_in_a_recreated_database<P: BankData
         drop_internal_tables(&pipeline.schema).await;
         pipeline.schema.execute("UPDATE totals SET n = 0").await;
     }
+}
+
+async fn deleted_offset_rows_get_no_command_that_repeats_records<P: TestDatabase>() {
+    let mut pipeline = counting_pipeline::<P>().await;
+    pipeline.sink_lines = CUSTOM_SQL.to_owned();
+    pipeline.run_until_end().await;
+
+    // Only the stored offsets show what custom SQL has written.
+    let reload = pipeline.cli("reset ledger @ --to earliest --reason again").await;
+    assert!(
+        reload.err.contains("may have been applied") && !reload.err.contains("contains rows"),
+        "{}",
+        reload.err
+    );
+    reload.assert_failure(1, "rebuilding.md#reloading-a-table");
+
+    pipeline.schema.execute("DELETE FROM kafka_offsets").await;
+    pipeline.produce(LATER).await;
+    for command in ["run --until-end", "check", "status"] {
+        let shown = pipeline.cli(command).await;
+        let text = shown.out + &shown.err;
+        assert!(text.contains("#recovering-lost-offsets"), "{command}: {text}");
+        assert_names_no_repeating_command(&text);
+    }
+
+    let start_over = pipeline.cli("reset ledger @ --to earliest --dry-run").await;
+    assert!(start_over.err.contains(WARNING), "{}", start_over.err);
+
+    recover(&pipeline, P::KIND).await;
+    pipeline.run_until_end().await;
+    assert_eq!(totals(&pipeline).await, WRITTEN.map(|written| written + LATER));
 }

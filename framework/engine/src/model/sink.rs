@@ -180,12 +180,23 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// `into_rows = "accept"`. Whatever this returns, a first start is refused if another consumer group has
     /// written the topic to the same [`target`](Sink::target).
     ///
+    /// `reset` also asks before it moves offsets back, and again if the sink commits in the meantime. Implement
+    /// this method unless writing a record twice is harmless.
+    ///
     /// # Errors
     ///
     /// Returns the classified database error, for example `Fatal` for a missing grant.
     async fn holds_rows(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
         let _ = (tx, topic);
         Ok(false)
+    }
+
+    /// Returns whether [`holds_rows`](Sink::holds_rows) concludes its answer from the stored offsets, so that a
+    /// message must not claim that the target has rows.
+    #[doc(hidden)]
+    fn infers_rows(&self, topic: &str) -> bool {
+        let _ = topic;
+        false
     }
 
     /// Returns whether a record of the topic is known to do harm if it is written twice. If so, the answer of

@@ -72,6 +72,13 @@ pub fn migrate_advice() -> String {
     )
 }
 
+/// Returns the advice for a topic without stored offsets. It names no command, because the one for a first start
+/// would repeat every record after a loss.
+#[doc(hidden)]
+pub fn position_advice() -> String {
+    format!("To give it a position, at a first start or after a loss, see {RECOVERING_OFFSETS}")
+}
+
 /// Shortens `resume orders orders/1` to `resume orders/1` if both mean the same. Among several sinks,
 /// `resume orders` would mean the whole sink and not its topic. So would `reset orders --to copy`.
 fn without_implied_sink(line: &str, implied: &[String], is_only_sink: bool) -> String {

@@ -49,6 +49,7 @@ use crate::read_tables::TableCache;
 pub use crate::table::behaviour::TableBehaviour;
 use crate::table::column::Table;
 pub use crate::table::insert_triggers::{InsertTriggers, NewRowRules};
+use crate::table::mode::Mode;
 pub use crate::table::trigger::{Trigger, TriggerForms};
 
 /// A sink that writes records as rows of the tables configured for their topics. `C` holds the options. It is
@@ -229,6 +230,13 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
 
     async fn can_start_over(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
         self.can_start_over(tx, topic).await
+    }
+
+    fn infers_rows(&self, topic: &str) -> bool {
+        let mappings = self.mappings.all_of(topic).unwrap_or_default();
+        mappings
+            .iter()
+            .any(|mapping| mapping.doubles() && (mapping.is_statement() || mapping.mode == Mode::Update))
     }
 
     fn can_duplicate(&self, topic: &str) -> bool {

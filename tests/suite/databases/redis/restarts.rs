@@ -56,7 +56,7 @@ async fn a_sink_does_not_start_over_on_its_remaining_data() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sink_that_starts_at_the_end_stops_with_a_command_that_works() {
+async fn a_sink_that_starts_at_the_end_stops_until_it_gets_a_position() {
     let pipeline = RedisPipeline::with_settings("redis_latest", "start = 'latest'", NO_PERSISTENCE).await;
     pipeline.produce("home", 0..10).await;
     let process = pipeline.command("run").start();
@@ -64,9 +64,9 @@ async fn a_sink_that_starts_at_the_end_stops_with_a_command_that_works() {
     pipeline.produce("home", 0..4).await;
     pipeline.wait_for_views("home", 4).await;
     pipeline.redis.restart();
-    let line = wait_for_log(&process, "To fill an empty target").await;
-    let reset = line.split("run: oncesink ").nth(1).unwrap().split(" --reason").next().unwrap();
-    pipeline.expect(&format!("{reset} --reason emptied"), true, &[]).await;
+    wait_for_log(&process, "To give it a position").await;
+    let reset = format!("reset views {} --to earliest --reason emptied", pipeline.topic);
+    pipeline.expect(&reset, true, &[]).await;
     pipeline.wait_for_views("home", 14).await;
 }
 

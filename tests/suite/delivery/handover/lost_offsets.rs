@@ -44,6 +44,10 @@ async fn a_mirroring_sink_starts_over_only_if_that_is_harmless<P: TestDatabase>(
         pipeline.sink_lines = format!("{MIRROR}\nstart = '{start}'");
         pipeline.cli("run --until-end").await.assert_failure(3, REFUSAL);
     }
+    pipeline
+        .cli("check")
+        .await
+        .assert_failure(3, "too high, and the position is at the offsets of group \"other\"");
 
     pipeline.sink_lines = MIRROR.to_owned();
     pipeline.cli("check").await.assert_success();
@@ -130,5 +134,21 @@ async fn a_standby_process_does_not_take_a_loss_for_a_first_start() {
         standby.terminate();
         assert_eq!(standby.wait_exit(TIMEOUT).await, 0);
         pipeline.cli("run --until-end").await.assert_failure(3, reason);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refreshed_clone_continues_after_the_reset_of_the_staging_recipe() {
+    let mut pipeline = TestPipeline::new("staging", 1).await;
+    pipeline.sink_lines = format!("{MIRROR}\nstart = 'none'");
+
+    for refresh in 1..=2 {
+        pipeline.produce(10).await;
+        lose_offsets(&pipeline).await;
+        pipeline.cli("reset ledger @ --to latest --reason staging").await.assert_success();
+
+        pipeline.produce(5).await;
+        pipeline.run_until_end().await;
+        assert_eq!(pipeline.count().await, 5 * refresh);
     }
 }

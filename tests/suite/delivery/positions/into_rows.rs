@@ -25,7 +25,9 @@ async fn renamed_group_is_refused_unless_into_rows_is_accept<P: TestDatabaseServ
     let text = text.join("\n").replace("\\\"", "\"");
     assert_eq!(code, 3, "{text}");
     let table = format!(".{}", pipeline.topic);
-    for part in [&*table, "sinks.ledger.into_rows = \"accept\"", &format!("{}_new", pipeline.topic)] {
+    for part in
+        [&*table, "configuration.md#starting-on-a-table-with-rows", &format!("{}_new", pipeline.topic)]
+    {
         assert!(text.contains(part), "{part} in {text}");
     }
 

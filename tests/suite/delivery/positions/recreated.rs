@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use oncesink_test_support::kafka::{ApiKey, Kafka, KafkaCluster, KafkaOptions, Network};
+use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::{Servers, Stopwatch, eventually_within};
 
 use super::{
     command_with_config, config_with_topic, create_table, numbered_records, offset_column, run_command,
     sequence_numbers, shut_down, wait_for_log, wait_for_offset, wait_for_rows,
 };
-use crate::harness::{TIMEOUT, TestPipeline};
+use crate::harness::{TIMEOUT, TestPipeline, before_trigger};
 
 /// Deletes the pipeline's topic, creates it again, and produces records with these sequence numbers.
 async fn recreate_topic(pipeline: &TestPipeline, records: std::ops::Range<i64>) {
@@ -65,11 +66,44 @@ async fn topic_recreated_while_running_stops_until_reset() {
     let written: Vec<i64> = (0..100).chain(1100..1000 + stored_offset).collect();
     assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, written);
 
+    assert!(!process.text().contains("--to OFFSET"), "{}", process.text());
+
     run_command(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was made anew"]).await;
     let distinct = format!("SELECT count(DISTINCT seq) FROM \"{}\" WHERE seq >= 1000", pipeline.topic);
     eventually_within(TIMEOUT, || pipeline.schema.value::<i64>(&distinct), |count| *count == 300).await;
     wait_for_offset(&pipeline, &pipeline.topic, 0, 300).await;
     shut_down(process).await;
+}
+
+/// A refused claim forgets the stored offset, and here it usually precedes the check of the topic ids.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn the_last_advice_for_a_recreated_topic_writes_all_its_records() {
+    let mut pipeline = TestPipeline::new("recreated_late", 1).await;
+    pipeline.produce(3).await;
+
+    // Unlike a plain run, this one keeps a refused topic. It lasts until the other topic is written.
+    let other = pipeline.kafka.topic("waiting", 1).await;
+    create_table(&pipeline, &other).await;
+    pipeline.kafka.produce(&other, numbered_records(0, 0..1)).await;
+    let retry = "RAISE serialization_failure";
+    pipeline.schema.execute(&before_trigger::<Schema>("waits", "INSERT", &other, retry)).await;
+    let process = command_with_config(&config_with_topic(&pipeline, &other), &["run", "--until-end"]).start();
+    wait_for_offset(&pipeline, &pipeline.topic, 0, 3).await;
+
+    recreate_topic(&pipeline, 1000..1002).await;
+    let fence =
+        format!("UPDATE kafka_offsets SET owner_epoch = owner_epoch + 1 WHERE topic = '{}'", pipeline.topic);
+    pipeline.schema.execute(&fence).await;
+    let line = wait_for_log(&process, &["created again: its id was", "oncesink reset"]).await;
+    process.terminate();
+    assert_eq!(process.wait_exit(TIMEOUT).await, 4);
+
+    let (_, reset) = line.text.split_once("run: oncesink ").expect("a command");
+    let (reset, _) = reset.split_once(" --reason").expect("a reason");
+    pipeline.cli(&format!("{reset} --reason recreated")).await.assert_success();
+    pipeline.run_until_end().await;
+    assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, [0, 1, 2, 1000, 1001]);
 }
 
 /// librdkafka keeps the leader with the highest epoch that it has seen, but the epochs of a recreated topic

@@ -34,7 +34,7 @@ async fn a_sink_without_offsets_waits_for_a_reset<P: TestDatabase>() {
     assert!(status.contains("stopped") && status.contains(REASON), "{status}");
 
     let process = pipeline.run();
-    let line = wait_for_log(&process, &[REASON, "reset sets a first position"]).await;
+    let line = wait_for_log(&process, &[REASON, "duplicates no row of this target"]).await;
     assert_eq!(pipeline.schema.count("kafka_offsets").await, 0);
 
     let (_, reset) = line.text.split_once("run: oncesink ").expect("a command");

@@ -11,14 +11,14 @@ const TABLES: &str = "
     CREATE TABLE totals (bookings bigint, cents bigint);
     INSERT INTO totals VALUES (0, 0)";
 
-struct HookPipeline {
-    pipeline: TestPipeline,
+pub(super) struct HookPipeline {
+    pub(super) pipeline: TestPipeline,
     /// The target's options other than its connection.
     options: String,
 }
 
 impl HookPipeline {
-    async fn new(stem: &str, records: i32, options: &str) -> Self {
+    pub(super) async fn new(stem: &str, records: i32, options: &str) -> Self {
         let pipeline = TestPipeline::new(stem, 2).await;
         for statement in TABLES.split(';') {
             pipeline.schema.execute(statement).await;
@@ -38,13 +38,13 @@ impl HookPipeline {
         Self { pipeline, options: options.to_owned() }
     }
 
-    fn launch(&self) -> Launch {
+    pub(super) fn launch(&self) -> Launch {
         let config =
             self.pipeline.config().replace("\"postgres\"", &format!("\"bookings\", {}", self.options));
         Launch::new(super::super::example("custom_sinks")).file("oncesink.toml", &config)
     }
 
-    async fn until_end(&self) -> CommandOutput {
+    pub(super) async fn until_end(&self) -> CommandOutput {
         command_output(self.launch().args(["run", "--until-end"]).run(TIMEOUT).await)
     }
 
@@ -65,7 +65,7 @@ impl HookPipeline {
         [(bookings, cents), (procedure, booked), (events, expected)]
     }
 
-    async fn stored(&self) -> i64 {
+    pub(super) async fn stored(&self) -> i64 {
         self.pipeline.stored_offset(0).await + self.pipeline.stored_offset(1).await
     }
 }

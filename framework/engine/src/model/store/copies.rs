@@ -118,6 +118,6 @@ pub fn start_command(sink: &str, topic: &str) -> String {
 }
 
 /// Returns the command that moves a sink to the copies of its topics.
-pub(crate) fn move_command(sink: &str) -> String {
+pub fn move_command(sink: &str) -> String {
     command(format_args!("reset {sink} --to copy --from OLD_CONFIG --reason \"...\""))
 }

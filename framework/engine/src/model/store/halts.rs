@@ -26,6 +26,9 @@ pub const UNDO_OR_OWN_GROUP: &str = "If the change is a mistake, undo it. Anothe
 /// The condition and the cost of `reset --to stored`, as the start of a sentence. It is not stored.
 pub const IF_RENAMED: &str =
     "If the sink or its table was renamed (any other table would miss or repeat records)";
+/// The purpose and the cost of `reset --to earliest` for an expired offset, which cannot repeat a record.
+/// It is not stored.
+pub const SKIP_EXPIRED: &str = "To continue at the oldest record, which gives up the deleted ones";
 
 /// Returns the message about a group member that does not write its partitions to our target. It is not stored.
 pub fn group_conflict(group: &str, member: &str) -> String {
@@ -76,10 +79,7 @@ impl NeededReset {
     /// Returns what the reset achieves and what it can cost, as the start of a sentence.
     pub fn purpose(self) -> &'static str {
         match self {
-            Self::Earliest => {
-                "To start at the earliest record, which gives up the unread records that Kafka has deleted, and \
-                 repeats any that the target already has"
-            }
+            Self::Earliest => "To start over, which repeats any records that the target already has",
             Self::Back(_) => {
                 "To read the records that are now at those offsets, which repeats any that were sent again"
             }

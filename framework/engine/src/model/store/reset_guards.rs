@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::operator_rules::{CommandError, OffsetMove};
+use super::operator_rules::{CommandError, OffsetMove, StatusRow};
 
 /// What a reset does if a partition's stored offset is beyond the new one when it is locked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,6 +46,23 @@ impl ResetGuards {
     /// `recorded` yet. The others then have a missing row, so they stop instead of following a start policy.
     pub fn count_to_record(&self, recorded: Option<i32>) -> Option<i32> {
         self.partition_count.filter(|_| recorded.is_none_or(|count| count == 0))
+    }
+
+    /// Lets each partition that may move back do so from its offset in `rows`, which must be those of one topic.
+    /// Returns whether any of them had been judged at another offset.
+    pub fn renew<'r>(&mut self, rows: impl IntoIterator<Item = &'r StatusRow>) -> bool {
+        let mut has_moved = false;
+        for row in rows {
+            if let Some(ResetGuard::LowerOnlyFrom(judged)) = self.by_partition.get_mut(&row.place.partition) {
+                has_moved |= judged.replace(row.offset) != Some(row.offset);
+            }
+        }
+        has_moved
+    }
+
+    /// Lets each partition that may move back do so from any offset.
+    pub fn allow_any_offset(&mut self) {
+        self.by_partition.retain(|_, guard| *guard == ResetGuard::NeverLower);
     }
 
     /// Corrects the moves that a store has decided from its locked offsets.

@@ -90,6 +90,7 @@ trait OpenSink: Any + Send + Sync {
     fn isolation(&self) -> Isolation;
     fn target(&self, topic: &str) -> String;
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
+    fn infers_rows(&self, topic: &str) -> bool;
     fn can_duplicate(&self, topic: &str) -> bool;
     async fn can_start_over(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
     fn target_tables(&self, topic: &str) -> Vec<TargetTable>;
@@ -134,6 +135,10 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
 
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
         self.sink.holds_rows(tx.get_mut(), topic).await
+    }
+
+    fn infers_rows(&self, topic: &str) -> bool {
+        self.sink.infers_rows(topic)
     }
 
     fn can_duplicate(&self, topic: &str) -> bool {
@@ -260,6 +265,10 @@ impl Sink<ErasedStore> for ErasedSink {
 
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
         self.0.holds_rows(tx, topic).await
+    }
+
+    fn infers_rows(&self, topic: &str) -> bool {
+        self.0.infers_rows(topic)
     }
 
     fn can_duplicate(&self, topic: &str) -> bool {

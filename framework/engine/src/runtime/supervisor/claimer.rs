@@ -45,7 +45,7 @@ use crate::runtime::supervisor::lost_offsets::{HeldTopics, LostOffsetsGuard};
 use crate::runtime::supervisor::preflight::EmptyTargetCheck;
 use crate::runtime::supervisor::stalls::{REFUSED, StallCause, StallScope};
 use crate::runtime::supervisor::starts;
-use crate::runtime::supervisor::state::{ClaimFinding, PartitionHalt};
+use crate::runtime::supervisor::state::{ClaimFinding, OffsetFault, PartitionHalt};
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::util::back_off::back_off;
 use crate::util::command_hints::RECOVERING_OFFSETS;
@@ -77,12 +77,6 @@ pub(crate) enum ClaimResult {
 impl ClaimResult {
     fn claimed(want: Wanted, claim: ClaimNumber, claimed: Claimed) -> Self {
         Self::Claimed { place: want.place, topic_id: want.topic.id, claim, claimed }
-    }
-
-    /// Creates the result for a row that is ours but whose position cannot be read from.
-    fn stopped(place: TopicPartition, claim: ClaimNumber, row: &Claimed, reason: impl Into<String>) -> Self {
-        let found = ClaimFinding::Ours { fence: row.fence, offset: row.offset };
-        Self::Halted { place, claim, halt: PartitionHalt::stopped(reason), found }
     }
 }
 
@@ -430,18 +424,23 @@ impl<S: Store> Claimer<S> {
                 (PartitionHalt::for_refusal(&refusal), ClaimFinding::OtherIdentity(refusal.fence))
             }
             _ if self.keeps_offsets_in_kafka() => (
-                PartitionHalt::stopped(
+                PartitionHalt::with_fault(
+                    OffsetFault::NoRow,
                     "the consumer group has offsets for other partitions of this topic, but none for this \
                      one. A reset to an offset that was already copied copies those records again",
                 ),
                 ClaimFinding::NoRow,
             ),
             _ => (
-                PartitionHalt::stopped(format!(
-                    "its offset row is missing, although its topic is recorded. The row was lost or moved to a \
-                     copy of the topic, or only other partitions have been given a position. A position that is \
-                     too low repeats records, and one that is too high skips them. See {RECOVERING_OFFSETS}"
-                )),
+                PartitionHalt::with_fault(
+                    OffsetFault::NoRow,
+                    format!(
+                        "its offset row is missing, although its topic is recorded. The row was lost or moved to \
+                         a copy of the topic, or only other partitions have been given a position. A position \
+                         that is too low repeats records, and one that is too high skips them. See \
+                         {RECOVERING_OFFSETS}"
+                    ),
+                ),
                 ClaimFinding::NoRow,
             ),
         };

@@ -19,7 +19,7 @@ use crate::model::store::{Identity, Store};
 use crate::model::topics::{Pattern, Topics};
 use crate::runtime::supervisor::handover::{HandoverGuard, MirroredGroup};
 use crate::runtime::supervisor::starts::{self, places};
-use crate::util::command_hints::{RECOVERING_OFFSETS, command};
+use crate::util::command_hints::{RECOVERING_OFFSETS, command, position_advice};
 
 /// The topics that must not be given a first position, each with the mirrored offsets of its partitions.
 pub(super) type HeldTopics = BTreeMap<Arc<str>, BTreeMap<TopicPartition, i64>>;
@@ -30,6 +30,8 @@ pub(crate) struct LostOffsetsGuard {
     topics: Topics,
     /// Whether the sink has `start = "none"`.
     requires_offsets: bool,
+    /// The consumer group at whose offsets the sink is configured to start.
+    start_group: Option<String>,
     mirror: Option<Arc<MirroredGroup>>,
 }
 
@@ -49,6 +51,7 @@ impl LostOffsetsGuard {
             group: Arc::clone(&settings.group),
             topics,
             requires_offsets,
+            start_group: settings.start_group.clone(),
             // A volatile target loses its data together with its offsets, and is then filled again.
             mirror: handover.mirrored_group.clone().filter(|_| !store.is_volatile()),
         })
@@ -127,9 +130,13 @@ impl LostOffsetsGuard {
 
         let mirrored = Vec::from_iter(held.values().flatten().map(|(place, at)| format!("{place} at {at}")));
         if !mirrored.is_empty() {
+            let beginning = match &self.start_group {
+                Some(group) => format!("at the offsets of group {group:?}"),
+                None => "where the sink first began".to_owned(),
+            };
             reason += &format!(
-                ". The sink has run before, because Kafka has its mirrored offsets. They are a lower bound, \
-                 since the mirror can lag: {}",
+                ". The sink has run before, because Kafka has its mirrored offsets: {}. After a loss, they can \
+                 be too low. After a restore, they are too high, and the position is {beginning}",
                 mirrored.join(", ")
             );
         }
@@ -148,11 +155,17 @@ impl LostOffsetsGuard {
     }
 }
 
-/// Says how to give a position to topics that have none. `topics` are separated by spaces.
-pub(super) fn advice(sink: &str, topics: &str) -> String {
+/// Says how to give a position to topics that have none. The command is named only if writing all their records
+/// `is_harmless`.
+pub(super) fn advice(sink: &str, held: &HeldTopics, is_harmless: bool) -> String {
+    if !is_harmless {
+        return position_advice();
+    }
+
+    let topics = Vec::from_iter(held.keys().map(|topic| &**topic)).join(" ");
     format!(
-        "The command reset sets a first position. If the offsets were lost, see {RECOVERING_OFFSETS}. To fill \
-         an empty target by writing every record, including any that was written before, run: {}",
+        "If the offsets were lost, see {RECOVERING_OFFSETS}. To write every record that Kafka has, which \
+         duplicates no row of this target, run: {}",
         command(format_args!("reset {sink} {topics} --to earliest --reason \"...\""))
     )
 }

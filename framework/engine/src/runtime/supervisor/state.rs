@@ -22,7 +22,8 @@ mod events;
 mod failures; // Handles partitions that a writer has given up, and the passing of time.
 mod release; // Handles revokes, releases and the shutdown.
 pub(crate) use events::{
-    AfterRelease, HaltCategory, PartitionEffect, PartitionEvent, PartitionHalt, PartitionState, StartPosition,
+    AfterRelease, HaltCategory, OffsetFault, PartitionEffect, PartitionEvent, PartitionHalt, PartitionState,
+    StartPosition,
 };
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -10,14 +10,12 @@ use crate::model::custom_sink::stray_commit;
 use crate::model::record::TopicPartition;
 use crate::runtime::supervisor::catch_up::CatchUpTracker;
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::lost_offsets;
 use crate::runtime::supervisor::preflight::StartupCheckReport;
 use crate::runtime::supervisor::sinks::SinkOutcome;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::state::{HaltCategory, PartitionHalt, PartitionMachine};
 use crate::runtime::supervisor::watchers::open_transactions::OpenTransactionTracker;
 use crate::util::command_hints;
-use crate::util::partition_log::log_partition;
 use crate::util::plural::counted;
 
 /// After this long without an assignment, the log says that the sink is waiting for its group.
@@ -171,9 +169,6 @@ impl StatusLogger {
         self.on_progress(place);
         self.live.has_stored(Instant::now());
         self.catch_up.stored(records, Instant::now());
-        if !self.live.is_of_relay() {
-            self.live.add_processed(records);
-        }
     }
 
     /// Publishes the end offsets to the metrics, and logs when all partitions of this process have caught up.
@@ -345,43 +340,15 @@ impl StatusLogger {
                     halt.reason
                 );
             }
-            HaltCategory::Stopped if halt.is_topic_lost => self.log_lost_topic(place, halt, &flow),
-            HaltCategory::Stopped => self.log_needed_reset(place, halt, stored, &at, &flow),
+            HaltCategory::Stopped => tracing::error!(
+                topic,
+                partition,
+                offset = stored,
+                "{place}{at} stopped: {}. {flow}. {}",
+                halt.reason,
+                halt.reset_advice(name, place)
+            ),
         }
-    }
-
-    /// Logs the stop of a partition whose topic has no stored offsets, with the ways to give it some.
-    fn log_lost_topic(&self, place: &TopicPartition, halt: &PartitionHalt, flow: &str) {
-        let advice = lost_offsets::advice(&self.name, &place.topic);
-        log_partition!(error, place, "{place} stopped: {}. {flow}. {advice}", halt.reason);
-    }
-
-    /// Logs the stop of a partition that needs a new offset, with the command that sets it.
-    fn log_needed_reset(
-        &self,
-        place: &TopicPartition,
-        halt: &PartitionHalt,
-        stored: Option<i64>,
-        at: &str,
-        flow: &str,
-    ) {
-        let name = &self.name;
-        let topic = &*place.topic;
-        let partition = place.partition;
-
-        let (purpose, options) = match halt.needed_reset().zip(stored) {
-            Some((needed, stored)) => (needed.purpose(), needed.options(stored)),
-            // Without a stored offset, only the rows in the table show how far it was read.
-            None => ("To continue after the last record that was written", "--to OFFSET".to_owned()),
-        };
-        let remedy = command_hints::command(format_args!("reset {name} {place} {options} --reason \"...\""));
-        tracing::error!(
-            topic,
-            partition,
-            offset = stored,
-            "{place}{at} stopped: {}. {flow}. {purpose}, run: {remedy}",
-            halt.reason
-        );
     }
 
     /// Logs the last line of a clean stop.

@@ -59,7 +59,7 @@ impl<S: Store> Claimer<S> {
     }
 
     fn halt_without_topic(&self, place: TopicPartition, claim: ClaimNumber, reason: String) {
-        let halt = PartitionHalt { is_topic_lost: true, ..PartitionHalt::stopped(reason) };
+        let halt = PartitionHalt::with_fault(OffsetFault::NoTopicRecord, reason);
         self.send_result(ClaimResult::Halted { place, claim, halt, found: ClaimFinding::NoRow });
     }
 }

@@ -155,7 +155,8 @@ impl<S: Store> Claimer<S> {
         let Some(ends) = found else { return };
 
         let place = want.place.clone();
-        let reason = match PositionValidity::new(row.offset, &ends) {
+        let validity = PositionValidity::new(row.offset, &ends);
+        let reason = match validity {
             PositionValidity::Readable => return self.send_result(ClaimResult::claimed(want, claim, row)),
             PositionValidity::Expired => match self.on_expired {
                 OnExpired::Continue(policy) => {
@@ -183,7 +184,11 @@ impl<S: Store> Claimer<S> {
             ),
         };
 
-        self.send_result(ClaimResult::stopped(place, claim, &row, reason));
+        let fault =
+            if validity == PositionValidity::Expired { OffsetFault::Expired } else { OffsetFault::Invalid };
+        let halt = PartitionHalt::with_fault(fault, reason);
+        let found = ClaimFinding::Ours { fence: row.fence, offset: row.offset };
+        self.send_result(ClaimResult::Halted { place, claim, halt, found });
     }
 
     /// Moves an expired position to where `on_expired` says, and records the lost range as an event.

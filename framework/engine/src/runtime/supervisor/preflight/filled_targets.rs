@@ -10,8 +10,9 @@ use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
 use crate::model::store::{Store, copies};
 use crate::model::topics::Topics;
-use crate::util::command_hints::RECOVERING_OFFSETS;
 
+/// The section of the manual that lists the causes of a refusal, each with its remedy.
+const FILLED_TABLES: &str = "docs/guides/configuration.md#starting-on-a-table-with-rows";
 /// The SQLSTATEs for a missing privilege in Postgres, and in MySQL and MariaDB.
 const DENIED: [&str; 2] = ["42501", "42000"];
 
@@ -94,14 +95,15 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
                 String::new()
             };
 
+            let is_inferred = topics.iter().any(|topic| sink.infers_rows(topic));
+            let finding = if is_inferred { "may hold rows of another group" } else { "holds rows already" };
+
             return Err(Failure::fatal(format!(
-                "sinks.{name}: {table} holds rows already, and group {:?} has no stored offset for it, so \
-                 reading from {} could duplicate them. If the group or the database was renamed, configure \
-                 the old name. If this sink wrote them, see {RECOVERING_OFFSETS}{copy_advice}. If Kafka Connect \
-                 or another consumer wrote them, set sinks.{name}.start = \"group:connect-NAME\" to its group, \
-                 which skips the records before its last commit, and repeats any that it wrote later. If no \
-                 row came from these topics, set sinks.{name}.into_rows = \"accept\", which duplicates any \
-                 row that did",
+                "sinks.{name}: {table} {finding}, and group {:?} has no stored offset for it, so reading from {} \
+                 could duplicate them. If Kafka Connect or another consumer wrote them, set sinks.{name}.start = \
+                 \"group:connect-NAME\" to its group, which skips the records before its last commit, and repeats \
+                 any that it wrote later. For unrelated rows (into_rows), a renamed group or lost offsets, see \
+                 {FILLED_TABLES}{copy_advice}",
                 settings.group, settings.start
             )));
         }

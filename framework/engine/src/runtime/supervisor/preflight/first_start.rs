@@ -19,10 +19,12 @@ impl<S: Store> StartupChecks<'_, S> {
         let Self { settings, store, retry, .. } = *self;
         let guard = LostOffsetsGuard::new(settings, &**store, handover)?;
         let find = || guard.held_topics(&**store, partitions);
-        let refusal = |class, held: &HeldTopics| {
-            let topics = Vec::from_iter(held.keys().map(|topic| &**topic)).join(" ");
+        let refusal = |class, held: &HeldTopics, is_harmless| {
             let name = &settings.name;
-            Failure::new(class, format!("sinks.{name}: {}. {}", guard.explain(held), advice(name, &topics)))
+            Failure::new(
+                class,
+                format!("sinks.{name}: {}. {}", guard.explain(held), advice(name, held, is_harmless)),
+            )
         };
 
         // A sink with nothing to read waits outside its consumer group. It then takes no partition from a
@@ -30,27 +32,34 @@ impl<S: Store> StartupChecks<'_, S> {
         if settings.options.requires_offsets {
             let wait = || async {
                 let held = find().await?;
-                let can_run = held.is_empty() || (self.is_real_start() && held.len() < partitions.len());
-                if can_run { Ok(held) } else { Err(refusal(Class::SickObject, &held)) }
+                if held.is_empty() || (self.is_real_start() && held.len() < partitions.len()) {
+                    return Ok(held);
+                }
+
+                // The answer only selects the advice, so a table that cannot be read changes nothing else.
+                let is_harmless = self.can_start_over(sink, &held).await.unwrap_or(false);
+                Err(refusal(Class::SickObject, &held, is_harmless))
             };
             return retry.database(wait).await;
         }
 
         let held = retry.kafka(find).await?;
-        if held.is_empty() || retry.database(|| self.can_start_over(sink, &held)).await? {
+        let reads_everything = settings.start == StartPolicy::Earliest && settings.start_group.is_none();
+        if held.is_empty()
+            || (reads_everything && retry.database(|| self.can_start_over(sink, &held)).await?)
+        {
             return Ok(held);
         }
 
         // Another process of this sink may have started over, and written the rows that were found.
         let held = retry.kafka(find).await?;
-        if held.is_empty() { Ok(held) } else { Err(refusal(Class::Fatal, &held)) }
+        if held.is_empty() { Ok(held) } else { Err(refusal(Class::Fatal, &held, false)) }
     }
 
-    /// Returns whether a start would neither skip a record of these topics nor apply one twice.
+    /// Returns whether it is certain that reading these topics from their beginning applies no record twice.
     async fn can_start_over<K: Sink<S>>(&self, sink: Option<&K>, held: &HeldTopics) -> Result<bool, Failure> {
-        let Self { settings, store, .. } = *self;
-        let reads_everything = settings.start == StartPolicy::Earliest && settings.start_group.is_none();
-        let Some(sink) = sink.filter(|_| reads_everything) else { return Ok(false) };
+        let store = self.store;
+        let Some(sink) = sink else { return Ok(false) };
 
         // Dropping the transaction rolls it back.
         let mut tx = store.begin(store.connect().await?, K::statements_on(store)).await?;

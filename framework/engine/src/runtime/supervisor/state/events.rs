@@ -7,7 +7,7 @@ use crate::model::error::BadRecord;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::store::halts::{
-    HaltKind, IF_RENAMED, NeededReset, TOO_MANY_BAD_RECORDS, UNDO_OR_OWN_GROUP,
+    HaltKind, IF_RENAMED, NeededReset, SKIP_EXPIRED, TOO_MANY_BAD_RECORDS, UNDO_OR_OWN_GROUP,
 };
 use crate::model::store::{Fence, Refusal, StoredState};
 use crate::runtime::writer::GiveUpReason;
@@ -72,8 +72,21 @@ pub(crate) struct PartitionHalt {
     pub(crate) is_other_cluster: bool,
     /// Whether the partition has no row, as after a move to a copy with another name.
     pub(crate) may_be_moved: bool,
-    /// Whether the store has no record of the topic either.
-    pub(crate) is_topic_lost: bool,
+    /// What is wrong with the stored offset, if the halt is not `in_place`.
+    pub(crate) fault: OffsetFault,
+}
+
+/// Why a partition has no stored offset to continue from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum OffsetFault {
+    /// The offset does not fit the log, for example because the topic was recreated.
+    Invalid,
+    /// Kafka has deleted the record at the offset.
+    Expired,
+    /// The partition has no offset row.
+    NoRow,
+    /// The partition has no offset row, and the store has no record of its topic either.
+    NoTopicRecord,
 }
 
 impl PartitionHalt {
@@ -91,8 +104,13 @@ impl PartitionHalt {
             renamed: false,
             is_other_cluster: false,
             may_be_moved: false,
-            is_topic_lost: false,
+            fault: OffsetFault::Invalid,
         }
+    }
+
+    /// Creates a halt for a position that is invalid or missing in a particular way.
+    pub(crate) fn with_fault(fault: OffsetFault, reason: impl Into<String>) -> Self {
+        Self { fault, ..Self::stopped(reason) }
     }
 
     /// Creates a halt for a problem that can be fixed without moving the stored offset.
@@ -180,6 +198,24 @@ impl PartitionHalt {
             HaltCategory::Refused => Some(StoredState::Refused.as_str()),
             HaltCategory::Paused => None,
         }
+    }
+
+    /// Returns the advice for a partition that has stopped until it gets a new offset.
+    pub(crate) fn reset_advice(&self, sink: &str, place: &TopicPartition) -> String {
+        let needed = self.needed_reset().unwrap_or(NeededReset::Earliest);
+        // Only a reset back into a truncated log names the stored offset, at which the lost range ends.
+        let options = needed.options(self.gone.map_or(0, |gone| gone.to));
+
+        let (purpose, options) = match self.fault {
+            OffsetFault::Invalid => (needed.purpose(), &*options),
+            OffsetFault::Expired => (SKIP_EXPIRED, &*options),
+            // Without a stored offset, only the rows in the table show how far it was read.
+            OffsetFault::NoRow => ("To continue after the last record that was written", "--to OFFSET"),
+            OffsetFault::NoTopicRecord => return command_hints::position_advice(),
+        };
+
+        let reset = command_hints::command(format_args!("reset {sink} {place} {options} --reason \"...\""));
+        format!("{purpose}, run: {reset}")
     }
 
     /// Returns the advice that follows a refused claim in a message.
@@ -381,5 +417,26 @@ mod tests {
             let halt = PartitionHalt::paused(reason);
             assert_eq!((halt.category, halt.noted()), (HaltCategory::Paused, None), "{}", halt.reason);
         }
+    }
+
+    #[test]
+    fn the_reset_in_the_advice_depends_only_on_the_halt() {
+        let gone = Interval { from: 4, to: 7 };
+        for (halt, expected) in [
+            (PartitionHalt::stopped("created again"), "To start over, which repeats any records"),
+            (PartitionHalt::stopped("created again"), "reset s t/0 --to earliest --reason"),
+            (
+                PartitionHalt::with_fault(OffsetFault::Expired, ""),
+                "the deleted ones, run: oncesink reset s t/0 --to earliest",
+            ),
+            (PartitionHalt::truncated(Some(gone)), "reset s t/0 --to 4 --expect 7 --write-again"),
+            (PartitionHalt::with_fault(OffsetFault::NoRow, ""), "reset s t/0 --to OFFSET"),
+        ] {
+            let advice = halt.reset_advice("s", &TopicPartition::new("t", 0));
+            assert!(advice.contains(expected), "{advice}");
+        }
+
+        let lost = PartitionHalt::with_fault(OffsetFault::NoTopicRecord, "");
+        assert!(!lost.reset_advice("s", &TopicPartition::new("t", 0)).contains("reset"));
     }
 }
