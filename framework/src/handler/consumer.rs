@@ -10,10 +10,10 @@ use oncesink_engine::{ConfigSource, Failure, Isolation, Topics};
 use serde::Serialize;
 
 use super::call::TopicHandler;
+use super::consumer_error::ConsumerError;
 use super::database::HandlerDatabase;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 use super::driver::{Driver, DriverStore};
-use super::error::ConsumerError;
 use super::event::FromRecord;
 use super::function::Handler;
 use super::health::Health;

@@ -146,27 +146,3 @@ impl fmt::Display for HandlerError {
         standard::display(standard::ErrorType::Handler, &self.0, f)
     }
 }
-
-/// Why a [`Consumer`](super::Consumer) could not start or has ended. Its `Debug` form is the plain message,
-/// so that `main` can return it.
-pub struct ConsumerError(pub(crate) String);
-
-impl From<Failure> for ConsumerError {
-    fn from(failure: Failure) -> Self {
-        Self(failure.to_string())
-    }
-}
-
-impl fmt::Display for ConsumerError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl fmt::Debug for ConsumerError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl Error for ConsumerError {}

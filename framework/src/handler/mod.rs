@@ -43,6 +43,7 @@
 
 mod call;
 pub(crate) mod consumer;
+mod consumer_error;
 mod context;
 mod database;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
@@ -62,8 +63,9 @@ pub(crate) mod sink;
 pub mod standard;
 
 pub use consumer::Consumer;
+pub use consumer_error::{ConsumerError, ConsumerErrorKind};
 pub use database::HandlerDatabase;
-pub use error::{ConsumerError, HandlerError, HandlerResult, reject, retry};
+pub use error::{HandlerError, HandlerResult, reject, retry};
 pub use event::{Csv, Event, FromRecord, Raw, Text};
 pub use function::Handler;
 pub use health::Health;

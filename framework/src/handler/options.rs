@@ -7,7 +7,7 @@ use oncesink_engine::config::{
 use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 
-use super::error::ConsumerError;
+use super::consumer_error::{ConsumerError, ConsumerErrorKind};
 use crate::internal::time_zone::SessionZone;
 
 /// The sections of the configuration, and the mistakes that were found while they were collected.
@@ -70,11 +70,7 @@ impl ConsumerOptions {
             all.set_of_relay("source", source);
             all.set_of_relay("source.kind", database);
         }
-        if all.mistakes.is_empty() {
-            Ok(all.root.to_string())
-        } else {
-            Err(ConsumerError(all.mistakes.join("\n")))
-        }
+        if all.mistakes.is_empty() { Ok(all.root.to_string()) } else { Err(invalid(all.mistakes.join("\n"))) }
     }
 
     /// Checks the options. The first sink of the result is the consumer, and the second is its relay.
@@ -84,10 +80,14 @@ impl ConsumerOptions {
         let environment = Environment::process().without_overrides();
         let config = Config::parse(&self.text(database)?, "consumer", &environment, &known);
         let config = config.and_then(|config| config.sinks[0].sink_config::<TargetOptions>().map(|_| config));
-        let config = config.map_err(|error| ConsumerError(error.without_locations()))?;
-        crate::plan::check_schema_files(&config.sinks[0].schemas).map_err(ConsumerError)?;
+        let config = config.map_err(|error| invalid(error.without_locations()))?;
+        crate::plan::check_schema_files(&config.sinks[0].schemas).map_err(invalid)?;
         Ok(config)
     }
+}
+
+fn invalid(message: String) -> ConsumerError {
+    ConsumerError::new(ConsumerErrorKind::InvalidOption, message)
 }
 
 /// Returns the place of an option, and creates the tables that lead to it.

@@ -10,14 +10,15 @@ use oncesink_engine::internal::host_name;
 use oncesink_engine::internal::relay::create_ledger;
 use oncesink_engine::letters::{self, AcceptedRisks, DeadLetterFilter, RecordReadSettings, ReplayReport};
 use oncesink_engine::relay::LEDGER_PREFIX;
+use oncesink_engine::store::operator_rules::CommandError;
 use oncesink_engine::{Failure, SinkSettings, SinkTask, inbox};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tracing_subscriber::EnvFilter;
 
 use super::consumer::Consumer;
+use super::consumer_error::{ConsumerError, ConsumerErrorKind};
 use super::database::HandlerDatabase;
-use super::error::ConsumerError;
 use super::sink::HandlerSink;
 
 impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
@@ -32,7 +33,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
         // This fails only if the program has its own subscriber.
         let _ = log.with_ansi(std::io::stderr().is_terminal()).with_writer(std::io::stderr).try_init();
         let listen =
-            |kind| signal(kind).map_err(|error| ConsumerError(format!("cannot listen for signals: {error}")));
+            |kind| signal(kind).map_err(|error| refused(format!("cannot listen for signals: {error}")));
         let (mut interrupt, mut terminate) =
             (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
         self.run_until(async {
@@ -84,7 +85,7 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
         let config = self.config()?;
         let sink = &config.sinks[0];
         let (store, settings) = (Arc::new(self.store(sink)?), SinkSettings::for_store(&config.kafka, sink));
-        let stored = store.letters().map_err(|error| ConsumerError(error.to_string()))?;
+        let stored = store.letters().map_err(failure_of)?;
         let mut reading = RecordReadSettings::default();
         (reading.dedupe, reading.schemas) = (sink.dedupe.clone(), sink.schemas.clone());
         let handlers = self.handlers();
@@ -95,16 +96,20 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
         report.failure.take().map_or(Ok(report), |failure| Err(failure.into()))
     }
 
-    pub(crate) fn store(&self, section: &SinkSection) -> Result<D, Failure> {
-        self.stores()(section, &section.group, &author(section))
+    pub(crate) fn store(&self, section: &SinkSection) -> Result<D, ConsumerError> {
+        self.stores()(section, &section.group, &author(section)).map_err(ConsumerError::of_options)
     }
 
     /// Creates the internal tables, including those of the inbox and the outbox if they are used.
     pub(crate) async fn create_tables(&self, config: &Config) -> Result<(), ConsumerError> {
         let store = self.store(&config.sinks[0])?;
-        let mut done = store.migrate(None).await.map_err(|error| ConsumerError(error.to_string()))?;
+        self.migrate_store(&store, config).await.map_err(ConsumerError::of_start)
+    }
+
+    async fn migrate_store(&self, store: &D, config: &Config) -> Result<(), Failure> {
+        let mut done = store.migrate(None).await.map_err(failure_of)?;
         if config.sinks[0].dedupe.is_some() {
-            done.extend(inbox::of(&store)?.migrate().await?);
+            done.extend(inbox::of(store)?.migrate().await?);
         }
         if let Some((support, relay)) = self.relay.zip(config.sinks.get(1).and_then(SinkSection::relay)) {
             let sink = &config.sinks[0];
@@ -130,11 +135,10 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
         let mut tasks = vec![task.until_end(until_end).controlled_through(store)];
         if let Some((support, relay)) = self.relay.zip(config.sinks.get(1)) {
             if self.migrates {
-                create_ledger(kafka, &format!("{LEDGER_PREFIX}{}", relay.name))
-                    .await
-                    .map_err(ConsumerError)?;
+                create_ledger(kafka, &format!("{LEDGER_PREFIX}{}", relay.name)).await.map_err(refused)?;
             }
-            tasks.push(support.task(kafka, relay, &author(relay), until_end)?);
+            let task = support.task(kafka, relay, &author(relay), until_end);
+            tasks.push(task.map_err(ConsumerError::of_options)?);
         }
         Ok(tasks)
     }
@@ -170,9 +174,20 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
         };
 
         let (ended, ()) = tokio::join!(join_all(runs), forward_shutdown);
-        ended.into_iter().flatten().try_for_each(|(_, outcome)| outcome.into_result())?;
+        ended.into_iter().flatten().try_for_each(|(_, outcome)| ConsumerError::check_outcome(outcome))?;
         self.health.sinks().clear();
         Ok(())
+    }
+}
+
+fn refused(message: String) -> ConsumerError {
+    ConsumerError::new(ConsumerErrorKind::StartRefused, message)
+}
+
+fn failure_of(error: CommandError) -> Failure {
+    match error {
+        CommandError::Failed(failure) => failure,
+        other => Failure::fatal(other.to_string()),
     }
 }
 

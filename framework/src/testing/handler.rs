@@ -13,7 +13,7 @@ use oncesink_sql::internal::offsets::{SqlStore, SqlTransaction};
 
 use super::message::TestRecord;
 use crate::decode::Decode;
-use crate::handler::{Consumer, ConsumerError, HandlerDatabase};
+use crate::handler::{Consumer, ConsumerError, ConsumerErrorKind, HandlerDatabase};
 use crate::internal::HandlerSink;
 
 /// Sends records directly to the handlers of a [`Consumer`]. Create it with [`Consumer::test`].
@@ -123,7 +123,8 @@ impl<D: HandlerDatabase> HandlerTest<D> {
                 Ok(HandlerOutcome::Rejected(data.reason.code()))
             }
             Err(SinkError::Failed(failure)) if is_not_ready(&failure) => Ok(HandlerOutcome::Retry),
-            Err(error) => Err(ConsumerError(error.to_string())),
+            Err(SinkError::Failed(failure)) => Err(failure.into()),
+            Err(error) => Err(ConsumerError::new(ConsumerErrorKind::Fatal, error.to_string())),
         }
     }
 

@@ -4,6 +4,7 @@ mod abandoned_queries;
 mod after_commit;
 mod bank;
 mod concurrency;
+mod consumer_errors;
 mod emitted_headers;
 mod errors;
 mod faults;
