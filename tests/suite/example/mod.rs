@@ -2,6 +2,7 @@
 
 mod decoding;
 mod docs;
+mod event_types;
 mod file_store;
 mod handlers;
 mod hook;
