@@ -79,7 +79,7 @@ fn credentials(settings: &ConnectorSettings) -> Result<(String, String), String>
     if !jaas.contains("PlainLoginModule") && !jaas.contains("ScramLoginModule") {
         return Err(
             "this login is not supported. Set sasl.mechanism to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, \
-                    OAUTHBEARER or AWS_MSK_IAM, and use the login module of that mechanism"
+                    OAUTHBEARER, GSSAPI or AWS_MSK_IAM, and use the login module of that mechanism"
                 .to_owned(),
         );
     }

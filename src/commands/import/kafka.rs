@@ -6,7 +6,7 @@ use oncesink::internal::kafka::FORCED_PROPERTIES;
 
 use super::draft::ConfigDraft;
 use super::settings::{ConnectorSettings, OVERRIDE};
-use super::{jaas, stores, tokens};
+use super::{jaas, kerberos, stores, tokens};
 
 /// The prefixes of properties that only tune or name the Java consumer.
 const TUNING: [&str; 20] = [
@@ -48,6 +48,7 @@ pub(super) fn translate(settings: &mut ConnectorSettings, draft: &mut ConfigDraf
     }
 
     tokens::translate(settings, draft, &brokers.unwrap_or_default());
+    kerberos::translate(settings, draft);
     jaas::report_missing_password(settings);
     for key in settings.unhandled(OVERRIDE) {
         property(settings, draft, &key);

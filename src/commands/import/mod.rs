@@ -13,6 +13,7 @@ mod environment;
 mod expressions;
 mod jaas;
 mod kafka;
+mod kerberos;
 mod kubernetes;
 mod read;
 mod registry;

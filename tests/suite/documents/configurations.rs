@@ -21,7 +21,9 @@ async fn every_documented_configuration_is_valid() {
     for page in pages().into_iter().filter(|page| !APART.contains(&page.name.as_str())) {
         // A configuration can name the schemas that its page shows.
         let first_block = |language: &str| page.blocks(language).first().copied().unwrap_or_default();
-        for block in page.blocks("toml").into_iter().filter(|block| !block.starts_with("# Cargo.toml")) {
+        // This build lacks Kerberos, so scripts/kerberos checks that example.
+        let applies = |block: &&str| !block.starts_with("# Cargo.toml") && !block.contains("\"GSSAPI\"");
+        for block in page.blocks("toml").into_iter().filter(applies) {
             // The connectors' pages omit the section `[kafka]`.
             let kafka =
                 if block.contains("[kafka]") { "" } else { "[kafka]\nbrokers = \"localhost:9092\"\n" };

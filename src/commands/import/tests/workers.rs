@@ -271,6 +271,23 @@ fn a_draft_keeps_the_rest_of_a_login_with_a_refused_field() {
 }
 
 #[test]
+fn a_kerberos_login_needs_the_feature_and_a_keytab_in_the_environment() {
+    for login in [
+        "sasl.mechanism=GSSAPI",
+        "sasl.kerberos.service.name=kafka|sasl.kerberos.ticket.renew.jitter=0.1",
+        "sasl.jaas.config=a.Krb5LoginModule required keyTab='hunter2';",
+    ] {
+        let message = with_worker("", &consumer(&format!("security.protocol=SASL_SSL|{login}"))).unwrap_err();
+
+        assert!(
+            message.contains("Cargo feature kerberos") && message.contains("KRB5_CLIENT_KTNAME"),
+            "{message}"
+        );
+        assert!(message.lines().count() == 2 && !message.contains("hunter2"), "{message}");
+    }
+}
+
+#[test]
 fn a_connector_overrides_the_login_of_strimzi() {
     let worker = format!(
         "{STRIMZI}authentication: {{type: plain, username: u, passwordSecret: {{secretName: s, password: p}}}}"

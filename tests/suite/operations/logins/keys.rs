@@ -13,7 +13,8 @@ async fn invalid_authentication_options_are_rejected_with_their_line() {
 
     for (lines, expected) in [
         (sasl("GSSAPI"), ":4: kafka: \"sasl.mechanism\": Kerberos (GSSAPI) needs Cyrus SASL"),
-        ("security.protocol = 'sasl_ssl'".to_owned(), "its default, Kerberos"),
+        (sasl("GSSAPI"), "from source with the Cargo feature kerberos"),
+        ("security.protocol = 'sasl_ssl'".to_owned(), "sasl.mechanism is not set"),
         (sasl("AWS_MSK_IAM"), "method = \"aws-msk-iam\""),
         (sasl("oauthbearer"), "write exactly OAUTHBEARER"),
         (token("method = 'odic'"), ":5: kafka: \"sasl.oauthbearer.method\": unknown value"),

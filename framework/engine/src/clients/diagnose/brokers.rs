@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use rdkafka::ClientConfig;
 
+use super::kerberos::KerberosFailure;
 use super::listener_probe;
 use crate::clients::diagnose::{self, TlsFiles, TlsOptionNames, TlsProbeResult, TlsVerification};
 use crate::clients::kafka::login;
@@ -82,6 +83,7 @@ pub(crate) enum ConnectionErrorCause {
     ServerCertificate,
     ClientCertificate,
     Password,
+    Kerberos,
     Mechanism,
     /// The listener does not use SASL.
     NoSasl,
@@ -95,6 +97,8 @@ impl ConnectionErrorCause {
         let mentions = |part: &str| error_text.contains(part);
         Some(if is_login_unanswered(error_text) {
             return None;
+        } else if KerberosFailure::parse(error_text).is_some() {
+            Self::Kerberos
         } else if mentions("certificate verify failed") || mentions("Failed to verify broker certificate") {
             Self::ServerCertificate
         } else if diagnose::refuses_a_certificate(error_text)
@@ -129,6 +133,12 @@ pub(crate) fn plain(error_text: &str) -> &str {
     }
 }
 
+/// Returns a connection error in its clearest form, without contacting a broker.
+pub(crate) fn describe(error_text: &str) -> String {
+    KerberosFailure::parse(error_text)
+        .map_or_else(|| plain(error_text).to_owned(), |failure| failure.to_string())
+}
+
 /// Returns a message with the address of a broker that refuses us, the cause and the option to fix. Returns
 /// `None` if no broker is known to refuse. This can block for a few seconds.
 pub(crate) fn refusal(error_text: Option<&str>, config: &ClientConfig) -> Option<String> {
@@ -154,6 +164,9 @@ pub(crate) fn refusal(error_text: Option<&str>, config: &ClientConfig) -> Option
         ConnectionErrorCause::Password => {
             "the broker rejects the user name or the password. Check sasl.username and sasl.password"
                 .to_owned()
+        }
+        ConnectionErrorCause::Kerberos => {
+            KerberosFailure::parse(error_text).filter(|failure| failure.is_refusal)?.to_string()
         }
         ConnectionErrorCause::Mechanism => {
             let offered = error_text.rsplit("supported mechanisms: ").next().unwrap_or_default();
@@ -204,6 +217,11 @@ fn listener(host: &str, port: u16, config: &ClientConfig) -> Option<String> {
     }
     let offered = if with_sasl { None } else { listener_probe::mechanisms(host, port, with_tls) }?;
     let right = if with_tls { "SASL_SSL" } else { "SASL_PLAINTEXT" };
+    if offered == login::GSSAPI {
+        return Some(format!(
+            "this listener requires Kerberos. Set security.protocol = {right:?} and sasl.mechanism = {offered:?}"
+        ));
+    }
     Some(format!(
         "this listener requires a user name and a password. Set security.protocol = {right:?}, \
          sasl.mechanism ({offered}), sasl.username and sasl.password"

@@ -1,7 +1,7 @@
 //! Explains to the user why a connection failed. Nothing here is needed to read or write a record.
 //!
-//! The modules `brokers` and `listener_probe` are specific to Kafka. The others deal with TLS, for brokers
-//! and databases alike.
+//! The modules `brokers`, `kerberos` and `listener_probe` are specific to Kafka. The others deal with TLS,
+//! for brokers and databases alike.
 //!
 //! The drivers make their own connections and say little when one fails. One of them has the same message for
 //! a wrong host name, an unknown CA and an expired certificate. After a failure, and never before, this
@@ -13,6 +13,7 @@
 pub(crate) mod brokers;
 mod driver;
 mod files;
+pub(crate) mod kerberos;
 pub(crate) mod listener_probe;
 mod tls_probe;
 

@@ -170,6 +170,8 @@ impl RecentWarnings {
 /// itself.
 pub(super) fn log(level: RDKafkaLogLevel, facility: &str, message: &str) {
     match level {
+        // Cyrus SASL logs every attempt of a login as critical. The error of the connection repeats its text.
+        _ if facility == "LIBSASL" => tracing::debug!(target: "librdkafka", facility, "{message}"),
         RDKafkaLogLevel::Emerg | RDKafkaLogLevel::Alert | RDKafkaLogLevel::Critical => {
             tracing::error!(target: "librdkafka", facility, "{message}");
         }

@@ -215,14 +215,9 @@ impl Monitor {
         })))
     }
 
-    /// Describes the error of a first request together with its fix. If the client has no token to log in
-    /// with, that is the cause, and the address of the brokers is not to blame.
+    /// Describes the error of a first request together with its fix.
     pub fn explain(&self, error: &MonitorError, brokers: &str) -> String {
-        let missing_token = locked(&self.0.client).tokens.error();
-        match (error, missing_token) {
-            (MonitorError::Transient(_), Some(missing_token)) => missing_token.to_string(),
-            _ => error.with_remedy(brokers),
-        }
+        self.0.with_remedy(error, brokers)
     }
 
     /// Returns the cluster's id, which is empty if the brokers report none.

@@ -138,6 +138,9 @@ fn grant(properties: &Properties, operation: &str, kind: &str, name: &str) -> (S
         _ if !get(login::METHOD).is_empty() => {
             ("the subject of the token".to_owned(), "User:'its subject'".to_owned())
         }
+        _ if login::uses_kerberos(&|key| properties.get(key).map(String::as_str)) => {
+            ("our Kerberos principal".to_owned(), "User:'its short name'".to_owned())
+        }
         ("ssl", _) => ("the subject of ssl.certificate.location".to_owned(), "User:'its subject'".to_owned()),
         (protocol, user) if protocol.starts_with("sasl") && !user.is_empty() => {
             (format!("user {user}"), quoted(&format!("User:{user}")))
@@ -180,6 +183,10 @@ mod tests {
         assert!(
             grant("aws-msk-iam").ends_with("kafka-cluster:AlterTransactionalId on the transactional-id a-*")
         );
+
+        let kerberos = [("security.protocol", "SASL_SSL"), ("sasl.mechanism", "GSSAPI")];
+        let kerberos = kerberos.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
+        assert!(of_topic("orders", &kerberos).contains("--allow-principal User:'its short name'"));
     }
 
     #[test]

@@ -7,9 +7,9 @@
 use std::ffi::CString;
 use std::time::Duration;
 
-use super::msk;
 use super::oidc::{ClientCredential, OidcIssuer};
 use super::token::Token;
+use super::{kerberos, msk};
 use crate::clients::credentials::TokenError;
 use crate::clients::credentials::aws::{self, AwsIdentity};
 use crate::clients::credentials::http::{self, CA};
@@ -33,11 +33,11 @@ pub(crate) const KEYS: [&str; 11] =
 /// The method for Amazon MSK.
 pub(crate) const MSK: &str = "aws-msk-iam";
 const METHODS: &str = "oidc, file or aws-msk-iam";
-const KERBEROS: &str = "Kerberos (GSSAPI) needs Cyrus SASL (libsasl2), which this build lacks; set sasl.mechanism to PLAIN, \
-     SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER";
+const NO_MECHANISM: &str = "sasl.mechanism is not set; set it to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER \
+     or, for Kerberos, GSSAPI";
 
 /// A function that returns the value of an option.
-type OptionLookup<'k> = dyn Fn(&str) -> Option<&'k str> + 'k;
+pub(super) type OptionLookup<'k> = dyn Fn(&str) -> Option<&'k str> + 'k;
 
 #[derive(Debug, thiserror::Error)]
 #[error("{key:?}: {what}")]
@@ -47,7 +47,7 @@ pub(crate) struct LoginOptionError {
     what: String,
 }
 
-fn mistake(key: &'static str, what: impl Into<String>) -> LoginOptionError {
+pub(super) fn mistake(key: &'static str, what: impl Into<String>) -> LoginOptionError {
     LoginOptionError { key, what: what.into() }
 }
 
@@ -104,15 +104,21 @@ impl TokenLogin {
     }
 }
 
+pub(super) fn uses_sasl(get: &OptionLookup<'_>) -> bool {
+    get(PROTOCOL).is_some_and(|protocol| protocol.trim().to_ascii_lowercase().starts_with("sasl"))
+}
+
+/// Returns the name under which the mechanism is set. librdkafka has two.
+pub(super) fn mechanism_key(get: &OptionLookup<'_>) -> &'static str {
+    if get("sasl.mechanisms").is_some() { "sasl.mechanisms" } else { "sasl.mechanism" }
+}
+
 fn method<'k>(get: &OptionLookup<'k>) -> Result<Option<&'k str>, LoginOptionError> {
-    let with_sasl =
-        get(PROTOCOL).is_some_and(|protocol| protocol.trim().to_ascii_lowercase().starts_with("sasl"));
-    let key = if get("sasl.mechanisms").is_some() { "sasl.mechanisms" } else { "sasl.mechanism" };
+    let with_sasl = uses_sasl(get);
+    let key = mechanism_key(get);
     match get(key).map(|mechanism| mechanism.trim().to_ascii_uppercase()).as_deref() {
-        None if with_sasl => {
-            Err(mistake(PROTOCOL, format!("sasl.mechanism is not set, and its default, {KERBEROS}")))
-        }
-        Some("GSSAPI" | "KERBEROS") if with_sasl => Err(mistake(key, KERBEROS)),
+        None if with_sasl => Err(mistake(PROTOCOL, NO_MECHANISM)),
+        Some("GSSAPI" | "KERBEROS") if with_sasl => kerberos::check(get).map(|()| None),
         Some("AWS_MSK_IAM") => Err(mistake(key, format!("write OAUTHBEARER, and {METHOD} = {MSK:?}"))),
         Some("OAUTHBEARER") => match get(METHOD) {
             _ if get(key) != Some("OAUTHBEARER") => Err(mistake(key, "write exactly OAUTHBEARER")),

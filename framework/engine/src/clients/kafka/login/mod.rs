@@ -1,9 +1,10 @@
-//! Token-based authentication with Kafka. librdkafka is built without curl, so this module fetches the
-//! tokens.
+//! Authentication with Kafka by tokens or Kerberos. librdkafka is built without curl, so this module fetches
+//! the tokens.
 //!
 //! Invariant: [`create`] creates every client for the user's brokers. No message may contain a token or a
 //! secret.
 
+mod kerberos;
 mod method;
 mod msk;
 mod oidc;
@@ -17,6 +18,7 @@ use rdkafka::config::FromClientConfigAndContext;
 use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::{ClientConfig, ClientContext};
 
+pub(crate) use self::kerberos::{GSSAPI, uses_kerberos};
 pub(crate) use self::method::{KEYS, METHOD, MSK, TokenLogin};
 use self::refresher::TokenRefresher;
 pub(super) use self::refresher::renew_all;
@@ -85,12 +87,13 @@ fn with_advice(description: String, config: &ClientConfig) -> String {
     description
 }
 
-/// Returns a copy of the configuration without the options that this module handles.
+/// Returns a copy of the configuration without the options that this module handles, and with `kinit` turned off.
 pub(super) fn for_librdkafka(config: &ClientConfig) -> ClientConfig {
     let mut config = config.clone();
     for key in KEYS {
         config.remove(key);
     }
+    config.set(kerberos::KINIT_INTERVAL, kerberos::NEVER);
     config
 }
 

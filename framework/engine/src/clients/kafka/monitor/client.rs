@@ -13,6 +13,7 @@ use rdkafka::error::KafkaError;
 
 use super::{MonitorError, PropertySource, SharedRequests, TIMEOUT, locked};
 use crate::clients::diagnose::brokers::{self, LastConnectionError};
+use crate::clients::diagnose::kerberos::{KerberosFailure, SILENT_KDC};
 use crate::clients::kafka::consumer::ClientError;
 use crate::clients::kafka::ffi::{self, AdminError, InterruptibleContext};
 use crate::clients::kafka::last_timeout::LastTimeout;
@@ -176,11 +177,34 @@ impl MonitorState {
         let refusal = if listener.answered.load(Ordering::Relaxed) {
             None
         } else {
-            brokers::refusal(words.as_deref(), &config(&locked(&self.properties)))
+            let config = config(&locked(&self.properties));
+            brokers::refusal(words.as_deref(), &config)
         };
         match refusal {
             Some(refusal) => MonitorError::Authentication(refusal),
-            None => MonitorError::Transient(brokers::plain(words.as_ref().unwrap_or(message)).to_owned()),
+            None => MonitorError::Transient(brokers::describe(words.as_ref().unwrap_or(message))),
+        }
+    }
+
+    /// Describes the error of a first request together with its fix. If the client has no token or ticket to log
+    /// in with, that is the cause, and the address of the brokers is not to blame.
+    pub(super) fn with_remedy(&self, error: &MonitorError, brokers: &str) -> String {
+        let general = error.with_remedy(brokers);
+        if !matches!(error, MonitorError::Transient(_)) {
+            return general;
+        }
+
+        let client = Arc::clone(&locked(&self.client));
+        if let Some(missing_token) = client.tokens.error() {
+            return missing_token.to_string();
+        }
+
+        let properties = locked(&self.properties);
+        let uses_kerberos = login::uses_kerberos(&|key| properties.get(key).map(String::as_str));
+        match client.context().words.get() {
+            Some(words) => KerberosFailure::parse(&words).map_or(general, |failure| failure.to_string()),
+            None if uses_kerberos => format!("{general}. {SILENT_KDC}"),
+            None => general,
         }
     }
 

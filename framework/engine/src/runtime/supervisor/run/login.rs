@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use crate::clients::diagnose::kerberos::KerberosFailure;
 use crate::clients::kafka::{self, ConsumerHandle};
 use crate::config::SinkConfig;
 use crate::runtime::supervisor::live::LiveSink;
@@ -61,12 +62,16 @@ impl Login {
     /// Reports a refused login. Returns whether a new client is needed, because librdkafka keeps retrying
     /// with its original secrets.
     pub(super) fn on_refused(&mut self, reason: &str, settings: &SinkConfig, live: &LiveSink) -> bool {
+        let problem = match KerberosFailure::parse(reason) {
+            Some(failure) => failure.to_string(),
+            None => format!("Kafka refuses the login: {reason}"),
+        };
         live.stall_table().raise_expiring_stall(
             FAILURE_LASTS,
             StallScope::Sink,
             StallCause::Login,
             "",
-            &format!("Kafka refuses the login: {reason}"),
+            &problem,
             Instant::now(),
         );
 
@@ -80,9 +85,9 @@ impl Login {
                 "{name}: Kafka refuses the login, and the secrets have changed: creating a new client \
                  ({reason})"
             ),
-            LoginFailureAction::Log => tracing::warn!(
-                "{name}: Kafka refuses the login: {reason}; secrets from files are read again at each attempt"
-            ),
+            LoginFailureAction::Log => {
+                tracing::warn!("{name}: {problem}; secrets from files are read again at each attempt")
+            }
             LoginFailureAction::Unreadable(error) => tracing::warn!("{name}: {error}; trying again"),
             LoginFailureAction::Ignore => {}
         }
