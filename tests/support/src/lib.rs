@@ -22,6 +22,7 @@ pub mod events;
 mod eventually;
 pub mod fleet;
 pub mod kafka;
+pub mod kdc;
 pub mod kubernetes;
 pub mod layers;
 pub mod mysql;

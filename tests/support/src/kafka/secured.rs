@@ -152,7 +152,7 @@ fn with_tokens(options: KafkaOptions, port: u16, keys: &str) -> KafkaOptions {
 }
 
 /// Writes a broker keystore, which is one file with the key and the certificate.
-fn keystore(folder: &Workdir, name: &str, identity: &Identity) -> PathBuf {
+pub(super) fn keystore(folder: &Workdir, name: &str, identity: &Identity) -> PathBuf {
     let path = folder.path().join(format!("{name}.pem"));
     fs::write(&path, format!("{}{}", identity.key, identity.certificate)).expect("writing a keystore");
     path
