@@ -20,6 +20,8 @@ pub(crate) struct Schema {
     pub(crate) name: Option<String>,
     pub(crate) encoding: Encoding,
     pub(crate) logical_type: LogicalType,
+    /// Whether the value can hold Avro records whose names are lost, as in a union.
+    pub(crate) hides_type_names: bool,
 }
 
 /// What a value means, whatever its encoding is. It determines the type of a new column.
@@ -187,7 +189,7 @@ impl Schema {
     }
 
     pub(crate) fn new(encoding: Encoding, logical_type: LogicalType) -> Self {
-        Self { name: None, encoding, logical_type }
+        Self { name: None, encoding, logical_type, hides_type_names: false }
     }
 
     pub(crate) fn named(self, name: Option<&str>) -> Self {

@@ -123,7 +123,7 @@ impl SchemaParser {
         let name = self.define(tree, space)?;
         // Inside its own fields, the record's name refers to this placeholder. Its target is set once the
         // fields are parsed.
-        let again = self.add(AvroLayout::Again(0), Schema::document(), 0)?;
+        let again = self.add(AvroLayout::Again(0), document(), 0)?;
         let fields = self.fields(tree, name.rsplit_once('.').map_or("", |(space, _)| space))?;
         let schema = hints::record(&name, tree).unwrap_or_else(|| {
             let absent = |(nth, field): (usize, &RecordField)| {
@@ -180,7 +180,7 @@ impl SchemaParser {
         let mut others = branches.iter().filter(|branch| !self.nodes[**branch].is_null());
         let schema = match (others.next(), others.next()) {
             (Some(one), None) => self.schema(*one),
-            _ => Arc::new(Schema::document()),
+            _ => Arc::new(document()),
         };
         let height = branches.iter().map(|branch| self.heights[*branch]).max().unwrap_or(0);
         self.add(AvroLayout::Union(branches), schema, height)
@@ -211,4 +211,9 @@ fn full(name: &str, space: &str) -> String {
     } else {
         format!("{space}.{name}")
     }
+}
+
+/// Returns the schema of a union of several types, or of a record inside itself.
+fn document() -> Schema {
+    Schema { hides_type_names: true, ..Schema::document() }
 }

@@ -34,7 +34,13 @@ impl<'b> ValueDeserializer<'_, 'b> {
             let message = format!("it is nested more than {DEPTH_MAX} levels deep");
             return Err(TypeError::new(Reason::InvalidJson, message));
         }
-        let role = if self.is_row() { Role::Column } else { Role::Ordinary };
+        let role = if self.is_row() {
+            Role::Column
+        } else if self.lacks_type_name() {
+            Role::Unnamed
+        } else {
+            Role::Ordinary
+        };
         Ok(Self { input: Input::Field(field), role, depth: self.depth + 1, ..self })
     }
 
@@ -47,9 +53,13 @@ impl<'b> ValueDeserializer<'_, 'b> {
         matches!(self.role, Role::Row | Role::FlattenedRow)
     }
 
+    fn lacks_type_name(self) -> bool {
+        self.role == Role::Unnamed || self.schema().is_some_and(|schema| schema.hides_type_names)
+    }
+
     /// Returns whether the value is a string that holds a JSON document. Without a schema, this is assumed
     /// for a string of Debezium that begins with the `bracket` of the expected type.
-    fn has_embedded_json(self, bracket: char) -> bool {
+    pub(super) fn has_embedded_json(self, bracket: char) -> bool {
         let is_guessed =
             self.schema().is_none() && matches!(self.context.source, ValueProducerKind::Debezium(_));
         let begins_with_bracket = |field: FieldValue<'_>| {
@@ -188,7 +198,7 @@ impl<'b> ValueDeserializer<'_, 'b> {
         let full_name = self.schema().and_then(|schema| schema.name.as_deref());
         let mut names = full_name.into_iter().chain(full_name.and_then(|name| name.rsplit('.').next()));
         if let Some(name) = names.find(|name| variants.contains(name)) {
-            return visitor.visit_enum(VariantReader { name, content: self, is_field: false });
+            return visitor.visit_enum(VariantReader { name, content: self, needs_null: false });
         }
 
         let mut entries = self.entries(&visitor)?;
@@ -203,13 +213,17 @@ impl<'b> ValueDeserializer<'_, 'b> {
         match (only_field.filter(|(name, _)| full_name.is_none() || variants.contains(name)), full_name) {
             (Some((name, value)), _) => {
                 let is_known = variants.contains(&name);
-                let variant = VariantReader { name, content: self.part(value)?, is_field: true };
+                // The only field of a branch of an Avro union is no unknown type. Its record may have a variant.
+                let needs_null = is_known || self.lacks_type_name();
+                let variant = VariantReader { name, content: self.part(value)?, needs_null };
                 visitor
                     .visit_enum(variant)
                     .map_err(|error| if is_known { error.in_field(name) } else { error })
             }
             // The enum may have a variant for all other names.
-            (None, Some(name)) => visitor.visit_enum(VariantReader { name, content: self, is_field: false }),
+            (None, Some(name)) => {
+                visitor.visit_enum(VariantReader { name, content: self, needs_null: false })
+            }
             (None, None) => {
                 let fault =
                     ConversionError::new(Reason::WrongType, "an object that does not have exactly one field");
@@ -276,9 +290,9 @@ impl<'de> MapAccess<'de> for EntryReader<'_, '_> {
 struct VariantReader<'e, 'b> {
     name: &'b str,
     content: ValueDeserializer<'e, 'b>,
-    /// Whether the name is that of a field. Otherwise it is that of the schema, and the content is the whole
-    /// object.
-    is_field: bool,
+    /// Whether a unit variant accepts only null. It ignores the content of an unknown type, and that of a type
+    /// which the schema names.
+    needs_null: bool,
 }
 
 impl<'de> EnumAccess<'de> for VariantReader<'_, '_> {
@@ -294,7 +308,7 @@ impl<'de> VariantAccess<'de> for VariantReader<'_, '_> {
     type Error = TypeError;
 
     fn unit_variant(self) -> Result<(), TypeError> {
-        if self.is_field { <()>::deserialize(self.content) } else { Ok(()) }
+        if self.needs_null { <()>::deserialize(self.content) } else { Ok(()) }
     }
 
     fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, TypeError> {

@@ -40,6 +40,8 @@ pub(super) enum Role {
     Column,
     /// The key of a map's entry. JSON writes it as a string, whatever its type is.
     MapKey,
+    /// A part of a value whose schema hides the names of its types.
+    Unnamed,
 }
 
 /// Deserializes one value. The syntax of its JSON must have been checked.
@@ -300,10 +302,13 @@ impl<'de> Deserializer<'de> for ValueDeserializer<'_, '_> {
 
     fn deserialize_enum<V: Visitor<'de>>(
         self,
-        _: &'static str,
+        enum_name: &'static str,
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, TypeError> {
+        if self.has_embedded_json('{') {
+            return self.embedded_json(&visitor)?.deserialize_enum(enum_name, variants, visitor);
+        }
         if self.is_object() {
             return self.visit_variant(variants, visitor);
         }

@@ -152,6 +152,89 @@ fn an_enum_selects_its_variant_by_the_schema_or_by_the_only_field() {
     assert_eq!(Sample::avro(symbols, b"\0").value::<Event>(), Event::Other);
 }
 
+#[derive(Debug, PartialEq, Deserialize)]
+struct Envelope {
+    event: Event,
+}
+
+#[test]
+fn an_unknown_type_selects_the_other_variant_in_every_format() {
+    let lost = connect_struct(&[("at", r#""type":"int32""#)]);
+    let unnamed = connect_struct(&[
+        ("Paid", r#""type":"int64","optional":true"#),
+        ("Lost", lost.trim_matches(['{', '}'])),
+    ]);
+    let named = lost.replacen('{', r#"{"name":"shop.Lost","#, 1);
+    let oneof = r#"syntax = "proto3"; message Any { oneof kind { L Lost = 1; int32 Paid = 2; } }
+        message L { int32 at = 1; }"#;
+    let message = r#"syntax = "proto3"; package shop; message Lost { int32 at = 1; }"#;
+    let record = r#"{"type":"record","name":"shop.Lost","fields":[{"name":"at","type":"int"}]}"#;
+    let json_schema = |schema| Sample::registered(Language::Json, schema, br#"{"Lost":{"at":7}}"#);
+
+    let samples = [
+        Sample::json(r#"{"MenuChanged":{"name":"north"}}"#),
+        Sample::json(r#"{"Lost":[1,2]}"#),
+        Sample::json(r#"{"Lost":7}"#),
+        Sample::json(r#"{"Lost":null}"#),
+        Sample::json(r#"{"Paid":null,"Lost":{"at":7}}"#),
+        Sample::json(r#""Lost""#),
+        Sample::connect("null", r#"{"Lost":{"at":7}}"#),
+        Sample::connect(&unnamed, r#"{"Paid":null,"Lost":{"at":7}}"#),
+        Sample::connect(&named, r#"{"at":7}"#),
+        Sample::avro(record, b"\x0e"),
+        Sample::avro(r#"{"type":"map","values":"int"}"#, b"\x02\x08Lost\x0e\0"),
+        Sample::avro(r#"{"type":"enum","name":"E","symbols":["Lost"]}"#, b"\0"),
+        Sample::registered(Language::Protobuf, message, b"\x08\x07"),
+        Sample::registered(Language::Protobuf, oneof, &delimited(1, b"\x08\x07")),
+        json_schema("{}"),
+        json_schema(r#"{"type":"object","properties":{"Lost":{"type":"object"}}}"#),
+        json_schema(r#"{"title":"Event","type":"object","properties":{"Lost":{"type":"object"}}}"#),
+    ];
+    for (index, sample) in samples.iter().enumerate() {
+        assert_eq!(sample.record().decode::<Event>().ok(), Some(Event::Other), "sample {index}");
+    }
+
+    let nested = r#"{"event":{"Lost":{"at":7}}}"#;
+    assert_eq!(Sample::json(nested).value::<Envelope>().event, Event::Other);
+    assert_eq!(
+        Sample::new(Some(br#"{"Lost":7}"#), None, &[]).record().decode_key::<Event>().ok(),
+        Some(Event::Other)
+    );
+    assert_eq!(
+        Sample::json("Lost").record().decode_csv::<Envelope>(',').ok(),
+        Some(Envelope { event: Event::Other })
+    );
+}
+
+#[test]
+fn json_in_a_string_selects_its_variant() {
+    let schema = connect_struct(&[("event", r#""type":"string","name":"io.debezium.data.Json""#)]);
+    for (text, expected) in [
+        (r#"{"Paid":{"cents":7}}"#, Event::Paid { cents: 7 }),
+        (r#""shop.Shipped""#, Event::Sent),
+        (r#"{"Lost":{"at":7}}"#, Event::Other),
+    ] {
+        let payload = serde_json::json!({ "event": text }).to_string();
+        assert_eq!(Sample::connect(&schema, &payload).value::<Envelope>().event, expected);
+    }
+}
+
+#[test]
+fn a_known_type_never_selects_the_other_variant() {
+    assert_eq!(Sample::json(r#"{"Paid":{"cents":"x"}}"#).code::<Event>(), "not_a_number");
+    assert_eq!(Sample::json(r#"{"shop.Shipped":{"by":7}}"#).code::<Event>(), "wrong_type");
+
+    // The branch arrives as `{"cents":7}`, without the name of its type.
+    let paid = r#"{"type":"record","name":"Paid","fields":[{"name":"cents","type":"long"}]}"#;
+    let record = |name: &str, of: &str| {
+        format!(r#"{{"type":"record","name":"{name}","fields":[{{"name":"event","type":[{of},"int"]}}]}}"#)
+    };
+    let envelope = record("Envelope", paid);
+    assert_eq!(Sample::avro(&envelope, b"\0\x0e").code::<Envelope>(), "wrong_type");
+    let outer = Sample::avro(&record("Outer", &envelope), b"\0\0\x0e");
+    assert_eq!(outer.code::<BTreeMap<String, Envelope>>(), "wrong_type");
+}
+
 #[test]
 fn maps_have_typed_keys_and_values() {
     let schema = format!(r#"{{"type":"map","keys":{{"type":"int32"}},"values":{{{CONNECT_DECIMAL}}}}}"#);
