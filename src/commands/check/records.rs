@@ -280,8 +280,7 @@ async fn describe_stop(
         command_hints::command(format_args!("skip {} {place} --expect {offset} --reason \"...\"", sink.name));
     Some(format!(
         "{place} cannot continue, because its next record is bad ({preview} shows it). Correct the table or \
-         the mapping. If it is only a stray record that may be lost, start the sink anyway unless it runs, \
-         and once the partition has stopped there, drop it with: {skip}"
+         the mapping. If it is only a stray record that may be lost, let the sink stop there, and then run: {skip}"
     ))
 }
 

@@ -137,12 +137,11 @@ impl<S: OperableStore + SqlStore> TableCreator for SqlTableCreator<S> {
                 .map_err(|(CommitFailure::RolledBack(failure) | CommitFailure::InDoubt(failure))| failure)
         };
 
-        match outcome.await {
-            Ok(()) => Ok(done),
-            Err(failure) => Err(with_completed_steps(
-                if S::COMMITS_DDL { &done } else { &done[..ours] },
-                sink_error(sink, failure),
-            )),
-        }
+        let Err(failure) = outcome.await else { return Ok(done) };
+
+        // The first sentence of a step says what was done. The rest is advice, which would bury the remedy.
+        let completed = if S::COMMITS_DDL { &done } else { &done[..ours] };
+        let facts = completed.iter().map(|step| step.split(". ").next().unwrap_or_default().to_owned());
+        Err(with_completed_steps(&Vec::from_iter(facts), sink_error(sink, failure)))
     }
 }

@@ -8,9 +8,9 @@ use serde_json::json;
 use super::test::configuration;
 use crate::harness::{Folder, TestDatabase, TestPipeline};
 
-const PRINT: &str = "oncesink test --records records.jsonl --print";
+pub(super) const PRINT: &str = "oncesink test --records records.jsonl --print";
 
-fn folder_with(columns: &str, options: &str, record: &str) -> Folder {
+pub(super) fn folder_with(columns: &str, options: &str, record: &str) -> Folder {
     let folder = Folder::new();
     folder.write(
         "oncesink.toml",
@@ -39,6 +39,16 @@ async fn the_option_that_an_error_names_converts_the_value() {
         let options = format!("columns.c = {{ {} }}", option.replace("...", "dd/MM/yyyy"));
         folder_with(&column, &options, &record).assert_output(PRINT, 0, stored).await;
     }
+}
+
+/// `check` cuts a message at this label, so it would hide the rest of any other message that had it.
+#[tokio::test]
+async fn only_the_advice_on_values_has_its_label() {
+    let search = format!(
+        "cd '{}' && grep -rl --include='*.rs' Remedy: framework connectors src",
+        env!("CARGO_MANIFEST_DIR")
+    );
+    assert_eq!(Folder::new().assert_output(&search, 0, "").await, "framework/mapping/src/ddl/advice.rs\n");
 }
 
 #[tokio::test]

@@ -34,4 +34,5 @@ mod startup;
 mod subcommands;
 mod terminal;
 mod test;
+mod time_advice;
 mod verify;

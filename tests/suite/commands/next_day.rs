@@ -255,7 +255,7 @@ async fn one_cause_in_many_partitions_is_shown_once_with_one_command() {
     let stops = Vec::from_iter(log.lines().filter(|line| line.contains(" stopped: ")));
     assert_eq!(stops.len(), 12, "{log}");
     assert_eq!(stops.concat().matches(CAUSE).count(), 1, "{log}");
-    assert!(stops[0].contains("unknown_fields") && stops[0].contains("oncesink check"), "{log}");
+    assert!(stops[0].contains("changing-a-pipeline.md") && stops[0].contains("oncesink check"), "{log}");
 
     let status = pipeline.folder.assert_output("oncesink status", 0, &format!("run: {resume}\n")).await;
     assert_eq!(status.matches(CAUSE).count(), 1, "{status}");

@@ -21,7 +21,7 @@ async fn an_unknown_field_is_an_error_by_default() {
              or set names = \"ignore-case\")"
         )
     );
-    let expected = format!(r#"field "no\"pe" has no column in {schema}.t (if the data belongs in "#);
+    let expected = format!(r#"field "no\"pe" has no column in {schema}.t (if it is new, "#);
     assert!(bad[1].message.starts_with(&expected), "{}", bad[1]);
     assert_eq!(bad[0].reason, Reason::UnknownField);
     assert_eq!(bad[2].reason, Reason::InvalidJson);

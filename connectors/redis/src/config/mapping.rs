@@ -135,7 +135,7 @@ impl ValueList {
         {
             return Err(
                 "expire_at is always read as a time; remove as, and give the unit of a number with the \
-                 option times, as in times = \"epoch-s\""
+                 option times"
                     .to_owned(),
             );
         }

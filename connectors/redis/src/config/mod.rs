@@ -242,7 +242,8 @@ impl OperationOptions {
             ),
             (
                 self.times.as_deref() == Some("adaptive"),
-                "times = \"adaptive\" needs the types of columns; set the unit, such as \"epoch-ms\"",
+                "times = \"adaptive\" needs the types of columns; remove times, or set it to the unit of the \
+                 numbers",
             ),
             (self.max_length == Some(0), "max_length = 0 would keep no entry; set it to 1 or more"),
             (

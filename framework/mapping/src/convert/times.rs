@@ -15,7 +15,8 @@ use crate::decode::structured::{self, StructuredTime};
 use crate::dialect::capability::Class;
 use crate::table::column::NonFinite;
 use crate::value::{
-    self, ColumnReadOptions, ConversionError, DAY, EpochUnit, TimeKind, Value, ValueInterpretation, iso,
+    self, ColumnReadOptions, ConversionError, DAY, EpochUnit, TIME_OF_DAY_UNITS, TIMESTAMP_UNITS, TimeKind,
+    Value, ValueInterpretation, iso,
 };
 
 /// 4713 BC, where the calendars of Postgres and Oracle begin.
@@ -341,8 +342,8 @@ impl ColumnConverter {
             Some(seconds) => Ok(arena.string(&(iso::time(micros) + &iso::offset(seconds.into())))),
             None => Err(ConversionError::new(
                 Reason::NotATime,
-                "a time without an offset (set zone to \"UTC\" or to a fixed offset such as \"+01:00\", or use a \
-                 column of type time)",
+                "a time without an offset (set zone to that of the producer, as a fixed offset such as \
+                 \"+01:00\", or use a column of type time)",
             )),
         })
     }
@@ -353,7 +354,7 @@ impl ColumnConverter {
         raw: &str,
         source: ValueProducerKind<'_, '_>,
     ) -> Result<Option<EpochUnit>, ConversionError> {
-        let unknown = |what| Err(ConversionError::new(Reason::WrongType, what));
+        let unknown = |what: String| Err(ConversionError::new(Reason::WrongType, what));
         // A larger number is not a date but a timestamp, such as an Oracle DATE.
         let is_days = self.class == Class::Date
             && source.is_debezium()
@@ -368,10 +369,11 @@ impl ColumnConverter {
             (Some(EpochUnitOption::EpochNs), _) => EpochUnit::Nanoseconds,
             (_, ValueProducerKind::Generic) => return Ok(None),
             (None, _) => {
-                return unknown(
+                return unknown(format!(
                     "a number (its unit is unknown without a schema; set times = \"adaptive\" if the \
-                     columns have the source's types, or the unit: \"epoch-ms\", \"epoch-us\" or \"epoch-ns\")",
-                );
+                     columns have the source's types, or else set as to the unit: {})",
+                    self.units_with_sizes()
+                ));
             }
             _ if self.detail.digits > 3 => EpochUnit::Microseconds,
             _ if self.class != Class::TimeOfDay => EpochUnit::Milliseconds,
@@ -379,13 +381,17 @@ impl ColumnConverter {
                 Some(SourceDatabase::Mysql) => EpochUnit::Microseconds,
                 Some(_) => EpochUnit::Milliseconds,
                 None => {
-                    return unknown(
+                    return unknown(format!(
                         "a number (its unit depends on the source database, which the record does not name; \
-                         set as = \"epoch-ms\" or \"epoch-us\")",
-                    );
+                         set as to the unit: {TIME_OF_DAY_UNITS})"
+                    ));
                 }
             },
         }))
+    }
+
+    fn units_with_sizes(&self) -> &'static str {
+        if self.class == Class::TimeOfDay { TIME_OF_DAY_UNITS } else { TIMESTAMP_UNITS }
     }
 
     /// Converts a number for a time column, where only the option `times` can give the unit.
@@ -409,14 +415,11 @@ impl ColumnConverter {
             return self.time(value, kind, arena);
         }
 
-        let shorter: Vec<String> = shorter_units(unit)
-            .map(|unit| format!("as = {:?}", ValueInterpretation::Epoch(unit).name()))
-            .collect();
         let what = format!(
             "a number that is out of range in the unit {:?}, which times = \"adaptive\" derives from the \
-             column (set the source's unit with {})",
+             column (set as to the source's unit: {})",
             ValueInterpretation::Epoch(unit).name(),
-            shorter.join(" or "),
+            self.units_with_sizes(),
         );
         Err(ConversionError::new(Reason::OutOfRange, what))
     }
@@ -454,8 +457,10 @@ impl ColumnConverter {
             return Ok(value);
         };
         if Value::Json(raw).is_number() && form.unit().is_none() {
-            let what =
-                "a number (set the option times to its unit: \"epoch-s\", \"epoch-ms\" or a finer one)";
+            let what = format!(
+                "a number (set the option times to its unit: {TIMESTAMP_UNITS}; a count of days, which has up \
+                 to 5, needs as = \"epoch-days\" instead)"
+            );
             return Err(ConversionError::new(Reason::WrongType, what));
         }
         Ok(Value::Time(TimeKind::Day, value::wall(raw, 6, &form)?.div_euclid(DAY)))

@@ -65,7 +65,12 @@ impl TimestampConverter {
         match (self.target, &self.format) {
             (TargetType::Unix | TargetType::String, _) => "a time column, or an expression in the option sql",
             (_, Some(_)) => "time_format with the same pattern",
-            (_, None) => "the option as, such as as = \"epoch-ms\"",
+            (_, None) => match self.precision {
+                UnixPrecision::Seconds => "as = \"epoch-s\"",
+                UnixPrecision::Milliseconds => "as = \"epoch-ms\"",
+                UnixPrecision::Microseconds => "as = \"epoch-us\"",
+                UnixPrecision::Nanoseconds => "as = \"epoch-ns\"",
+            },
         }
     }
 

@@ -9,25 +9,26 @@ use oncesink_engine::{BadRecord, Reason};
 
 use super::sql::comment;
 use super::widen::TypeChange;
-use crate::convert::is_zero_date;
+use crate::convert::{ValueProducerKind, is_zero_date};
 use crate::decode::json;
 use crate::decode::text::TextFormat;
 use crate::decode::unsupported::has_control_bytes;
 use crate::dialect::capability::Class;
+use crate::map::key_advice::MERGES_EQUAL_KEYS;
 use crate::map::row::RowBuilder;
 use crate::map::source::ColumnSource;
 use crate::offline::toml_key;
 use crate::replica::binlog::BinlogReader;
 use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
-use crate::value;
+use crate::value::{self, ColumnReadOptions, TIMESTAMP_UNITS, Value};
 
 /// The number of columns for which one message has advice. `check` prints the advice for all of them.
 const ADVISED_COLUMNS_MAX: usize = 3;
 
-/// The text with which the advice for a column begins in a message. The cause of a bad record must not contain
-/// it, because [`without_advice`] would remove the rest.
-const ADVICE_START: &str = ". To ";
+/// The label before the advice that this module appends to a message. [`without_advice`] cuts there, so a test
+/// ensures that no other message has it.
+const ADVICE_LABEL: &str = ". Remedy:";
 
 const NULL_MARKER: &str = "read a marker for a missing value as NULL, name it in the mapping, as in null = \"NA\", which also \
      turns a real text \"NA\" in any column into NULL";
@@ -37,9 +38,9 @@ const DEAD_LETTERS: &str = "set such records aside as dead letters, use on_bad_r
 /// Stands for [`DEAD_LETTERS`] in the message of a bad record, which is shown under every policy.
 const KEEP_TYPE: &str = "keep the type of the column, correct such records or do without them";
 
-/// Shortens the message of a bad record for a report that prints the advice separately.
+/// Removes the advice on values from the message of a bad record, for a report that prints it separately.
 pub fn without_advice(message: &str) -> &str {
-    message.split_once(ADVICE_START).map_or(message, |(cause, _)| cause)
+    message.split_once(ADVICE_LABEL).map_or(message, |(cause, _)| cause)
 }
 
 /// What can be done about the values that do not fit one column.
@@ -75,7 +76,7 @@ impl ColumnAdvice {
         let options =
             options.map(|option| if option == DEAD_LETTERS { KEEP_TYPE.to_owned() } else { option });
         let clauses = self.widening.map(clause).into_iter().chain(options).chain(self.conversion.map(clause));
-        format!("{ADVICE_START}{}", Vec::from_iter(clauses).join("; or, to "))
+        format!("{ADVICE_LABEL} To {}", Vec::from_iter(clauses).join("; or, to "))
     }
 
     /// Returns the advice as a part of a SQL script.
@@ -137,10 +138,12 @@ impl<T: Table> RowStep<'_, '_, T> {
 
         let converter = &self.mapping.converters[index];
         let is_binary_integer = matches!(bytes.len(), 4 | 8) && has_control_bytes(bytes);
+        let is_row_key = from == "key" && self.mapping.key.contains(&index);
+        let cost = if is_row_key { format!(", {MERGES_EQUAL_KEYS}") } else { String::new() };
         (is_binary_integer && converter.is_number() && converter.conversion.is_none()).then(|| {
             format!(
                 ". If Java's LongSerializer or IntegerSerializer wrote it, set columns.{} = {{ from = {}, \
-                 as = \"big-endian\" }}",
+                 as = \"big-endian\" }}{cost}",
                 toml_key(&self.mapping.table.columns()[index].name),
                 json::string(&from)
             )
@@ -168,9 +171,8 @@ impl<T: Table> RowStep<'_, '_, T> {
         let is_count = converter.conversion.is_none() && raw.trim_matches('"').parse::<u64>().is_ok();
         let may_be_position = is_count && converter.class == Class::Enum;
         let may_be_set = (raw == "[]" || raw.starts_with("[\"")) && BinlogReader::of(self).is_some();
-        let set = |purpose: &str, option: &str| {
-            Some(format!("{purpose}, set {option} for {}", mapping.table.columns()[index].name))
-        };
+        let name = &mapping.table.columns()[index].name;
+        let set = |purpose: &str, option: &str| Some(format!("{purpose}, set {option} for {name}"));
 
         let option = match (converter.class, reason) {
             _ if may_be_marker && has_marker => Some(OTHER_MARKER.to_owned()),
@@ -187,7 +189,7 @@ impl<T: Table> RowStep<'_, '_, T> {
                 set("store each new value as JSON text, in which strings have quotes", "as = \"json-text\"")
             }
             (Class::Date, Reason::NotATime | Reason::Inexact) if is_timestamp => {
-                set("keep only the day", "as = \"date\"")
+                Some(self.advice_for_date(row, index, raw, &form))
             }
             (Class::Enum, _) if may_be_position => {
                 set("read the position of a label", "as = \"enum\" and labels = [...]")
@@ -201,11 +203,10 @@ impl<T: Table> RowStep<'_, '_, T> {
             // A wider type would accept a value that lacks its padding, and give one key two rows.
             (Class::Bytes, Reason::WrongType) => return None,
             _ if converter.is_moment() && is_zero_date(json::parse_value(raw)) => Some(ZERO_DATES.to_owned()),
-            _ if is_unreadable_time && is_count && raw.starts_with('"') => set(
-                "read quoted digits",
-                "time_format = \"...\" if they are a date such as 20261130, or as = \"epoch-ms\" if they count \
-                 milliseconds since 1970,",
-            ),
+            _ if is_unreadable_time && is_count && raw.starts_with('"') => Some(format!(
+                "read the quoted number for {name}, set the option {}",
+                value::unit_advice(converter.class == Class::TimeOfDay)
+            )),
             _ if is_unreadable_time && has_digits && raw.starts_with('"') => {
                 set("read another format", "time_format = \"...\"")
             }
@@ -224,5 +225,56 @@ impl<T: Table> RowStep<'_, '_, T> {
             !(may_be_marker || may_be_position || may_be_set || is_timestamp || reason == Reason::Inexact);
         let conversion = self.conversion(row, index).filter(|_| is_other_kind);
         Some(ColumnAdvice { widening, options: [option].into(), conversion })
+    }
+
+    /// Returns the advice for a date column whose value is a time other than midnight. It names the zone and the
+    /// unit, because the wrong one would give another day without an error.
+    fn advice_for_date(
+        &self,
+        row: &RowBuilder<'_>,
+        index: usize,
+        raw: &str,
+        form: &ColumnReadOptions,
+    ) -> String {
+        let mapping = self.mapping;
+        let converter = &mapping.converters[index];
+        let name = &mapping.table.columns()[index].name;
+        let zone = mapping.section.config.zone.as_deref().unwrap_or("UTC");
+
+        let configured_unit =
+            converter.form.unit().or(converter.unit(raw, ValueProducerKind::Generic).ok().flatten());
+        let has_unit_option = configured_unit.is_some() && configured_unit == form.unit();
+
+        // In every unit of a timestamp, such a number is within two days of 1970-01-01.
+        if has_unit_option
+            && raw.trim_matches('"').parse::<i32>().is_ok_and(|count| count.unsigned_abs() < 100_000)
+        {
+            return format!("read a count of days, set as = \"epoch-days\" for {name}");
+        }
+
+        // `as = "date"` would replace the unit, and `times` does not apply to the strings of JSON.
+        if has_unit_option && raw.starts_with('"') && mapping.section.text.is_none() {
+            return format!(
+                "accept the midnight of a time zone other than {zone}, set the option zone; any other time \
+                 needs a timestamp column instead of {name}"
+            );
+        }
+
+        let mut options = format!("set as = \"date\" for {name}");
+        if has_unit_option {
+            options += &format!(", and set times, the default unit of all columns, to {TIMESTAMP_UNITS}");
+        }
+
+        let cell = row.cells[index].map(|cell| converter.untyped(cell, row.arena));
+        let without_zone = ColumnReadOptions { reading: form.reading, zone: None };
+        if matches!(cell, Some(Value::Formatted { uses_zone: false, .. }))
+            || value::instant(raw, 6, &without_zone).is_err()
+        {
+            return format!("keep only the day of a local time, {options}");
+        }
+        format!(
+            "keep only the day in {zone}, {options}; for the day in another time zone, also set the option \
+             zone, which applies to all columns"
+        )
     }
 }

@@ -7,7 +7,8 @@ use crate::config::ColumnOptions;
 use crate::convert::options::{EpochUnitOption, ValueConversion};
 use crate::convert::{ColumnConverter, ValueProducerKind};
 use crate::value::{
-    self, ColumnReadOptions, ConversionError, DAY, Decimal, EpochUnit, ValueInterpretation, iso,
+    self, ColumnReadOptions, ConversionError, DAY, Decimal, EpochUnit, TIMESTAMP_UNITS, ValueInterpretation,
+    iso,
 };
 
 /// The form in which a time is written.
@@ -57,11 +58,11 @@ impl TimeOutput {
     ) -> Result<String, ConversionError> {
         let text = value::number(raw)?;
         if form.unit().is_none() && Decimal::parse(&text).is_some() {
-            let what =
-                "a number (set the option times to its unit: \"epoch-s\", \"epoch-ms\" or a finer one)";
-            let unit = converter.unit(raw, ValueProducerKind::Generic)?;
-            form.reading =
-                Some(ValueInterpretation::Epoch(unit.ok_or(ConversionError::new(Reason::WrongType, what))?));
+            let Some(unit) = converter.unit(raw, ValueProducerKind::Generic)? else {
+                let what = format!("a number (set the option times to its unit: {TIMESTAMP_UNITS})");
+                return Err(ConversionError::new(Reason::WrongType, what));
+            };
+            form.reading = Some(ValueInterpretation::Epoch(unit));
         }
 
         let midnight = value::wall_time::date(text.as_bytes()).map(|_| format!("\"{text}T00:00\""));

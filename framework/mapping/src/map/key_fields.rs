@@ -5,6 +5,7 @@
 
 use oncesink_engine::internal::names;
 
+use super::key_advice::MERGES_EQUAL_KEYS;
 use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::projection::{Projection, UnmappedFields, paths};
 use super::source::ColumnSource;
@@ -108,7 +109,8 @@ impl<T: Table> RowStep<'_, '_, T> {
             && let column = &mapping.table.columns()[key]
             && column.takes == AcceptedValueKind::Bytes
         {
-            let advice = format!(" (set columns.{} = \"key\" to store its bytes as they are)", column.name);
+            let advice =
+                format!(" (to store its bytes, set columns.{} = \"key\", {MERGES_EQUAL_KEYS})", column.name);
             return Err(error.clone().with_suffix(advice));
         }
         Err(error.clone())
@@ -152,14 +154,18 @@ fn message<T: Table>(mapping: &Mapping<T>, left: &UnmappedFields<'_>) -> String 
         Some(option) if mapping.matcher.is_exact() => {
             format!("{what} (names are compared exactly: set names = {option:?})")
         }
-        _ if left.iter().any(|(name, _)| mapping.distinguishes_rows(name)) => format!(
-            "{what}, so records with different keys would change the same row. If {} has such a key column \
-             under another name, set columns.<column> = {}. Otherwise, add {them} to its key columns. If the \
-             other fields identify a row, set ignore_key_fields = [{list}], with which keys that differ only \
-             there overwrite and delete each other's rows",
-            mapping.table.display(),
-            names::field(&format!("key.{}", places.first().map_or("", String::as_str)))
+        _ if !left.iter().any(|(name, _)| mapping.distinguishes_rows(name)) => {
+            format!("{what} (set ignore_key_fields = [{list}] to drop {them})")
+        }
+        _ if mapping.is_selection() => format!(
+            "{what}, so records with different keys would change the same row. Add {them} to the option key, or \
+             set ignore_key_fields = [{list}] if such records should overwrite and delete each other"
         ),
-        _ => format!("{what} (set ignore_key_fields = [{list}] to drop {them})"),
+        _ => format!(
+            "{what}, so records with different keys would change the same row. The option key of {} is {:?}. \
+             See \"Key fields that have no column\" in docs/guides/upserts-and-deletes.md",
+            mapping.table.display(),
+            Vec::from_iter(key_columns())
+        ),
     }
 }

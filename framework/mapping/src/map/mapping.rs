@@ -307,8 +307,9 @@ impl<T: Table> Mapping<T> {
         let (field, table) = (names::field(name), self.table.display());
         let mut message =
             format!("field {field}: {} does not fit column {table}.{name} {type_name}", fault.what);
-        if matches!(self.sources[index], Some(ColumnSource::KeyColumn { .. })) {
-            message += ", which is filled from the record key unless key_from = \"value\"";
+        if self.takes_key_by_default(index) {
+            message += ", which is filled from the record key. If that is not the row's key, set ";
+            message += &self.options_for_key_in_value(&[index]);
         }
         Box::new(self.bad_record(record, fault.reason, message, Some(index)))
     }

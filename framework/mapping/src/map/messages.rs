@@ -9,6 +9,7 @@ use oncesink_engine::internal::names;
 
 use super::mapping::Mapping;
 use super::projection::{UnmappedFieldPart, UnmappedFields, paths};
+use super::source::ColumnSource;
 use crate::config::naming::FieldNaming;
 use crate::config::table_config::UnknownFields;
 use crate::decode::debezium::DELETED;
@@ -71,15 +72,15 @@ pub(crate) fn without_column<T: Table>(
         return message + &explanation;
     }
 
-    let first = match mapping.section.config.by_name {
-        Some(false) => "map it in columns".to_owned(),
-        _ => format!(
-            "if the data belongs in an existing column, map it in columns; if it is new, {} prints the ALTER \
-             TABLE statement while the record is waiting",
-            command_hints::command("check")
-        ),
-    };
-    format!("{message} ({first}; the option unknown_fields can also keep or ignore all such fields)")
+    if mapping.section.config.by_name == Some(false) {
+        return message
+            + " (map it in columns; the option unknown_fields can also keep or ignore all such fields)";
+    }
+    format!(
+        "{message} (if it is new, {} prints the SQL for waiting records; to map or ignore it, see \
+         docs/guides/changing-a-pipeline.md)",
+        command_hints::command("check")
+    )
 }
 
 /// Returns a column that the row's `cells` leave empty, and that `flatten = "_"` would fill from this field.
@@ -156,6 +157,15 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
         matches!(&section.config.unknown_fields, UnknownFields::Column(rest) if rest == column)
             .then(|| "the option unknown_fields".to_owned())
     };
+
+    let is_from_record_key = |key: &&usize| {
+        mapping.table.columns()[**key].name == column
+            && matches!(mapping.sources[**key], Some(ColumnSource::Key(_) | ColumnSource::KeyBytes))
+    };
+    if let Some(key) = mapping.key.iter().find(is_from_record_key) {
+        let choice = mapping.choice_of_key(*key, place, None);
+        return format!(", because columns.{column} takes the record key. {choice}");
+    }
 
     let other_use =
         format!("map the field to another column, or set exclude = [{}] to drop it", names::field(place));

@@ -7,6 +7,7 @@ pub(crate) mod collected;
 mod declared_fields;
 pub(crate) mod flatten;
 mod flattened;
+pub(crate) mod key_advice;
 mod key_fields;
 pub(crate) mod mapping;
 pub(crate) mod matcher;

@@ -510,17 +510,7 @@ impl<T: Table> Mapping<T> {
                 && !source.is_outside_value()
                 && !self.is_in_before(source)
             {
-                let at_source = if self.section.is_debezium {
-                    ". To add columns to the record key, set message.key.columns in the source connector. To \
-                     tell shards apart, map the column to \"topic\""
-                } else {
-                    ". If no record has a key, set delete = \"none\", with which deleted rows stay in the \
-                     table"
-                };
-                return Err(format!(
-                    "delete = \"tombstone\": key column {name} comes from the value, which a tombstone does \
-                     not have; set key_from = \"key\", or columns.{name} = \"key...\"{at_source}"
-                ));
+                return Err(self.tombstone_lacks_key(*index));
             }
             if self.replaces() && source.is_in_row() {
                 return Err(format!(

@@ -7,6 +7,25 @@ use oncesink_engine::Reason;
 
 use super::{ConversionError, Decimal, decimal, number};
 
+/// Lists the units of a timestamp for a message. It gives their sizes, because any unit would accept the number.
+pub(crate) const TIMESTAMP_UNITS: &str =
+    "\"epoch-s\" for about 10 digits, \"epoch-ms\" for 13, \"epoch-us\" for 16, \"epoch-ns\" for 19";
+/// The same list for a time of day.
+pub(crate) const TIME_OF_DAY_UNITS: &str =
+    "\"epoch-s\" for about 5 digits, \"epoch-ms\" for 8, \"epoch-us\" for 11, \"epoch-ns\" for 14";
+
+/// Returns the advice for a number whose meaning no option gives. It follows the words "set the option".
+#[cold]
+pub(crate) fn unit_advice(is_time_of_day: bool) -> String {
+    if is_time_of_day {
+        return format!("as to its unit: {TIME_OF_DAY_UNITS}");
+    }
+    format!(
+        "as to its unit: {TIMESTAMP_UNITS}, or, in a date column, \"epoch-days\" for up to 5; a date such as \
+         20261130 needs time_format instead"
+    )
+}
+
 /// The unit of a number in a time column. The number counts from 1970-01-01T00:00:00Z, or from midnight for a
 /// time of day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

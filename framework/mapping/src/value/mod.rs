@@ -9,7 +9,7 @@ mod decimal;
 pub use decimal::Decimal;
 mod epoch;
 pub use epoch::EpochUnit;
-pub(crate) use epoch::{dropped_nanos, micros};
+pub(crate) use epoch::{TIME_OF_DAY_UNITS, TIMESTAMP_UNITS, dropped_nanos, micros, unit_advice};
 mod float;
 pub(crate) use float::shortest;
 pub use float::{double, real};

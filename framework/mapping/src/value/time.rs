@@ -116,7 +116,7 @@ fn shifted(micros: i64, seconds: i32) -> Result<i64, ConversionError> {
 /// # Errors
 /// Fails if the value is not a valid time, is a time without a zone, or is a number without a unit.
 pub fn instant(raw: &str, digits: u8, form: &ColumnReadOptions) -> Result<i64, ConversionError> {
-    if let Some(unit) = epoch_unit(raw, form)? {
+    if let Some(unit) = epoch_unit(raw, form, false)? {
         return Ok(cut(epoch::micros(raw, unit)?, digits));
     }
     let wall = parse(raw)?;
@@ -140,7 +140,7 @@ pub fn instant(raw: &str, digits: u8, form: &ColumnReadOptions) -> Result<i64, C
 /// # Errors
 /// Fails like [`instant`], except that a time without a zone is accepted.
 pub fn wall(raw: &str, digits: u8, form: &ColumnReadOptions) -> Result<i64, ConversionError> {
-    let instant = match epoch_unit(raw, form)? {
+    let instant = match epoch_unit(raw, form, false)? {
         Some(unit) => epoch::micros(raw, unit)?,
         None => {
             let wall = parse(raw)?;
@@ -164,7 +164,7 @@ pub fn wall(raw: &str, digits: u8, form: &ColumnReadOptions) -> Result<i64, Conv
 /// # Errors
 /// Fails if the value is not a date, is a number without a unit, or is a time other than midnight.
 pub fn date(raw: &str, form: &ColumnReadOptions) -> Result<i64, ConversionError> {
-    let reason = match epoch_unit(raw, form)? {
+    let reason = match epoch_unit(raw, form, false)? {
         Some(EpochUnit::Days) => return epoch::days(raw),
         Some(_) => Reason::Inexact,
         None => {
@@ -194,7 +194,7 @@ pub fn date(raw: &str, form: &ColumnReadOptions) -> Result<i64, ConversionError>
 /// # Errors
 /// Fails if the value is not a time of day, or is a number that has no unit or is out of range.
 pub fn time_of_day(raw: &str, digits: u8, form: &ColumnReadOptions) -> Result<i64, ConversionError> {
-    if let Some(unit) = epoch_unit(raw, form)? {
+    if let Some(unit) = epoch_unit(raw, form, true)? {
         let micros = epoch::micros(raw, unit)?;
         if !(0..=DAY).contains(&micros) {
             return Err(ConversionError::new(Reason::OutOfRange, "a number that is not a time of day"));
@@ -251,13 +251,17 @@ pub fn written(micros: i64, digits: u8) -> Option<String> {
 }
 
 /// Returns the configured epoch unit for a value, or `None` for a string if no unit is configured.
-fn epoch_unit(raw: &str, form: &ColumnReadOptions) -> Result<Option<EpochUnit>, ConversionError> {
+fn epoch_unit(
+    raw: &str,
+    form: &ColumnReadOptions,
+    is_time_of_day: bool,
+) -> Result<Option<EpochUnit>, ConversionError> {
     match (form.unit(), raw.as_bytes().first()) {
         (Some(unit), Some(b'"' | b'-' | b'0'..=b'9')) => Ok(Some(unit)),
         (None, Some(b'"')) => Ok(None),
         (None, Some(b'-' | b'0'..=b'9')) => Err(ConversionError::new(
             Reason::WrongType,
-            "a number (set the option as to its unit: \"epoch-s\", \"epoch-ms\" or a finer one)",
+            format!("a number (set the option {})", epoch::unit_advice(is_time_of_day)),
         )),
         (None, Some(b'[')) => Err(ConversionError::new(
             Reason::WrongType,

@@ -106,6 +106,7 @@ impl<D: TestDatabase> Session<D> {
                 self.message = Vec::from_iter(output.lines().map(readable)).join("\n");
                 println!("{}", self.message);
             }
+            "manual" if argument.starts_with("docs/") => self.message = Page::read(argument).text,
             "manual" => {
                 let page = Page::read("docs/operations/troubleshooting.md");
                 let mut sections = page.text.split("\n## ");

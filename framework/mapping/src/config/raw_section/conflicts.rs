@@ -178,8 +178,7 @@ impl RawSection {
             ),
             (
                 !debezium && self.times == Some(EpochUnitOption::Adaptive),
-                "times = \"adaptive\" requires format = \"debezium\"; otherwise use a unit such as \
-                 \"epoch-ms\"",
+                "times = \"adaptive\" requires format = \"debezium\"; set that, or remove times",
             ),
             (
                 self.flatten.as_deref() == Some(""),

@@ -7,7 +7,8 @@ use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::{RowBuilder, updates_by_key};
 use crate::batch::encode::append_key;
-use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
+use crate::map::key_advice::MERGES_EQUAL_KEYS;
+use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::messages;
 use crate::map::projection::UnmappedFieldPart;
 use crate::map::source::ColumnSource;
@@ -71,30 +72,20 @@ impl<'b> RowBuilder<'b> {
     /// if the value has no field for the `missing` column, or for any of them.
     #[cold]
     pub(super) fn key_advice<T: Table>(&self, mapping: &Mapping<T>, missing: Option<usize>) -> String {
-        let is_from_key =
-            |column: usize| matches!(mapping.sources[column], Some(ColumnSource::KeyColumn { .. }));
         let mut in_value = mapping.key_fields_in_value.clone();
-        in_value.retain(|(column, slot)| is_from_key(*column) && self.fields.values[*slot].is_some());
+        in_value.retain(|(column, slot)| {
+            mapping.takes_key_by_default(*column) && self.fields.values[*slot].is_some()
+        });
         if !in_value.iter().any(|(column, _)| missing.is_none_or(|missing| missing == *column)) {
             return String::new();
         }
 
-        let section = &mapping.section;
-        let fields: Vec<&str> = in_value.iter().map(|(_, slot)| mapping.slots[*slot].as_str()).collect();
-        let mut options = Vec::new();
-        if in_value.len() == mapping.key.iter().filter(|column| is_from_key(**column)).count() {
-            options.push("key_from = \"value\"".to_owned());
-        } else {
-            let root = if section.rows.is_some() || section.is_debezium { "row" } else { "value" };
-            options.extend(fields.iter().map(|name| format!("columns.{name} = \"{root}.{name}\"")));
-        }
-        if mapping.tombstones == TombstonePolicy::Delete && !section.is_debezium {
-            options.push("delete = \"none\", with which deleted rows stay in the table".to_owned());
-        }
+        let fields = Vec::from_iter(in_value.iter().map(|(_, slot)| mapping.slots[*slot].as_str()));
+        let columns = Vec::from_iter(in_value.iter().map(|(column, _)| *column));
         format!(
             "; if the key lacks {}, which the value has, set {}",
             fields.join(", "),
-            options.join(" and ")
+            mapping.options_for_key_in_value(&columns)
         )
     }
 
@@ -208,9 +199,7 @@ impl<'b> RowBuilder<'b> {
             Ok::<_, Box<BadRecord>>(key)
         };
         if as_key(&in_key)? != as_key(&in_value)? || in_value.is_null() {
-            let why = "comes from the record's key, but the field of the same name in the value differs; set \
-                 columns.<column> to the one to use";
-            return Err(Box::new(mapping.column_error(step.input.record, column, Reason::Rejected, why)));
+            return Err(Box::new(differing_key_error(step, column)));
         }
         Ok(())
     }
@@ -257,6 +246,19 @@ impl<'b> RowBuilder<'b> {
     }
 }
 
+/// Returns the error for a key column whose field in the value differs from the record key.
+#[cold]
+fn differing_key_error<T: Table>(step: &RowStep<'_, '_, T>, column: usize) -> BadRecord {
+    let mapping = step.mapping;
+    let key = step.input.key.as_ref().ok().and_then(|key| key.as_object());
+    let member = key.and_then(|key| mapping.member_for_key(column, key.names().ok()?).ok()?);
+    let key_path = member.map_or_else(|| "key".to_owned(), |member| format!("key.{member}"));
+
+    let choice = mapping.choice_of_key(column, &mapping.table.columns()[column].name, Some(&key_path));
+    let why = format!("comes from the record key, but the field in the value differs. {choice}");
+    mapping.column_error(step.input.record, column, Reason::Rejected, &why)
+}
+
 #[cold]
 fn missing_key_error<T: Table>(
     mapping: &Mapping<T>,
@@ -265,17 +267,24 @@ fn missing_key_error<T: Table>(
     is_null: bool,
 ) -> BadRecord {
     let (reason, why) = if is_null {
-        (Reason::NullInKey, "a key cannot be null")
+        (Reason::NullInKey, "a key cannot be null".to_owned())
     } else if record.key().is_none() && mapping.reads_key {
-        let why = "the record has no key; if its value identifies the row, set key_from = \"value\", with which \
-                   records that agree in the key columns are written to the same row";
+        let mut columns = mapping.key.clone();
+        columns.retain(|key| *key == column || mapping.takes_key_by_default(*key));
+        let why = format!(
+            "the record has no key. If its value identifies the row, set {}. Records that agree in the key \
+             columns are then written to the same row",
+            mapping.options_for_key_in_value(&columns)
+        );
         (Reason::NoKey, why)
-    } else if matches!(mapping.sources[column], Some(ColumnSource::KeyColumn { .. })) {
-        let why = "the record's key has no field for it; if that field has another name, set columns.<column> = \
-                   \"key.<field>\"";
+    } else if mapping.takes_key_by_default(column) {
+        let why = format!(
+            "the record's key has no field for it; if that field has another name, set columns.<column> = \
+             \"key.<field>\", {MERGES_EQUAL_KEYS}"
+        );
         (Reason::NoKey, why)
     } else {
-        (Reason::NoKey, "the record has no value for it")
+        (Reason::NoKey, "the record has no value for it".to_owned())
     };
     let message =
         format!("key column {}.{}: {why}", mapping.table.display(), mapping.table.columns()[column].name);

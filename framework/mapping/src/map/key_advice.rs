@@ -1,0 +1,83 @@
+//! Advises on where a key column should come from: the record key or the value.
+//!
+//! Many topics are keyed by something other than the row, as orders are by their customer. Only the user knows
+//! whether that is so.
+//!
+//! Invariant: each remedy names all the options that it needs, so that it does not lead to a refusal with the
+//! opposite advice. A remedy that takes the record key says that it merges records.
+
+use oncesink_engine::internal::names;
+
+use super::mapping::{Mapping, TombstonePolicy};
+use super::source::ColumnSource;
+use crate::table::column::Table;
+
+/// The cost of filling a key column from the record key.
+pub(crate) const MERGES_EQUAL_KEYS: &str = "which merges records with equal keys into one row";
+const WITHOUT_DELETES: &str = "delete = \"none\", with which deleted rows stay in the table";
+
+impl<T: Table> Mapping<T> {
+    /// Returns whether a key column is filled from the record key by the option `key_from`.
+    pub(super) fn takes_key_by_default(&self, column: usize) -> bool {
+        matches!(self.sources[column], Some(ColumnSource::KeyColumn { .. }))
+    }
+
+    /// Returns the options that fill these key columns from the value instead of the record key.
+    pub(super) fn options_for_key_in_value(&self, columns: &[usize]) -> String {
+        let section = &self.section;
+        let is_in_row = (section.rows.is_some() || section.is_debezium) && !self.replaces();
+        let root = if is_in_row { "row" } else { "value" };
+        let entry = |column: &usize| {
+            let name = &self.table.columns()[*column].name;
+            format!("columns.{name} = \"{root}.{name}\"")
+        };
+
+        let needs_no_entries =
+            self.key.iter().all(|key| columns.contains(key) == self.takes_key_by_default(*key));
+        let mut options = if needs_no_entries {
+            vec!["key_from = \"value\"".to_owned()]
+        } else {
+            Vec::from_iter(columns.iter().map(entry))
+        };
+        if self.tombstones == TombstonePolicy::Delete && !section.is_debezium {
+            options.push(WITHOUT_DELETES.to_owned());
+        }
+        options.join(" and ")
+    }
+
+    /// Returns both remedies for a key column that comes from the record key, while the value has a field for it.
+    /// `key_path` is the field path that the column needs, unless it already has one.
+    pub(super) fn choice_of_key(&self, column: usize, field: &str, key_path: Option<&str>) -> String {
+        let name = &self.table.columns()[column].name;
+        let entry = key_path.map(|path| format!("columns.{name} = {} and ", names::field(path)));
+        format!(
+            "If the record key is not the row's key, set {}. Otherwise, set {}exclude = [{}], {MERGES_EQUAL_KEYS}",
+            self.options_for_key_in_value(&[column]),
+            entry.unwrap_or_default(),
+            names::field(field)
+        )
+    }
+
+    /// Returns the error for a key column that a tombstone cannot fill.
+    pub(super) fn tombstone_lacks_key(&self, column: usize) -> String {
+        let name = &self.table.columns()[column].name;
+        let first = if self.section.is_debezium {
+            "To add columns to the record key, set message.key.columns in the source connector. To tell shards \
+             apart, map the column to \"topic\""
+                .to_owned()
+        } else {
+            format!("If the record key is missing or is not the row's key, set {WITHOUT_DELETES}")
+        };
+
+        let has_entry = self.section.columns.get(name).is_some_and(|entry| entry.value.has_source());
+        let option = if has_entry {
+            format!("columns.{name} = \"key\" or \"key.<field>\"")
+        } else {
+            "key_from = \"key\"".to_owned()
+        };
+        format!(
+            "delete = \"tombstone\": key column {name} comes from the value, which a tombstone does not have. \
+             {first}. To use the record key, set {option}, {MERGES_EQUAL_KEYS}"
+        )
+    }
+}
