@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
 use oncesink_engine::{Batch, SinkError};
-use oncesink_sql::internal::sink::{BatchChanges, BatchSummary, Operation, add_lock_steps};
+use oncesink_sql::internal::sink::{BatchChanges, BatchSummary, Operation, add_lock_steps, share_upserts};
 use oncesink_sql::plan::{EqualKeys, RecordPosition, TopicMappings};
 
 use crate::block::{Block, BlockBuilder};
@@ -18,7 +18,7 @@ use crate::parsing;
 use crate::sink::{Run, Step};
 use crate::statement::{self, WriteStatement};
 
-/// This many runs take about as many round trips as a block.
+/// This many runs take about as many round trips as a block. Those that only lock rows are not counted.
 const FEW_RUNS: usize = 4;
 /// A run of this many rows is worth its own statement, even if that splits a block in two.
 const LONG_RUN_ROWS: usize = 500;
@@ -68,18 +68,20 @@ impl EncodedBatch {
 
     pub(crate) fn new(changes: &BatchChanges<Table>, attempt: Attempt) -> Self {
         let mut steps = changes.steps();
-        steps.iter_mut().for_each(|step| step.gather_groups(LONG_RUN_ROWS));
+        for step in &mut steps {
+            // Rows that need few statements anyway stay in the order of their keys.
+            if !has_few_shared_runs(step) {
+                step.gather_groups(LONG_RUN_ROWS);
+            }
+        }
         add_lock_steps(&mut steps, statement::locks_in_order);
 
         // Locking in advance only makes deadlocks rarer, which is not worth a scan.
         steps.retain(|step| {
             step.operation != Operation::Lock || !step.table_changes.table.scans_for(&step.table_changes.key)
         });
-        let runs = Vec::from_iter(
-            steps
-                .iter()
-                .flat_map(|step| step.runs(|column| step.table_changes.table.defaults_to_null(column))),
-        );
+        let runs =
+            Vec::from_iter(steps.iter().flat_map(|step| runs_of(step, &statement::kept_columns(step))));
 
         let tables = changes
             .table_changes
@@ -106,12 +108,17 @@ impl EncodedBatch {
     }
 
     fn add_runs(&mut self, runs: &[Run<'_>], attempt: Attempt) {
+        let has_few_runs =
+            runs.iter().filter(|run| run.step.operation != Operation::Lock).count() <= FEW_RUNS;
+
         let mut block = BlockBuilder::default();
         for run in runs {
-            let lacks_plpgsql = run.step.table_changes.table.lacks_plpgsql;
+            let table = &run.step.table_changes.table;
+            let lacks_plpgsql = table.lacks_plpgsql;
             let is_worth_it = lacks_plpgsql
                 || run.rows.len() >= LONG_RUN_ROWS
-                || (runs.len() <= FEW_RUNS && admit_columns(run))
+                || (statement::is_long_lock(run) && table.has_plain_lookups() && block.is_empty())
+                || (has_few_runs && (!run.kept.is_empty() || admit_columns(run)))
                 || (attempt != Attempt::First && statement::is_self_referential(run));
             if is_worth_it && self.add_whole_run(run, &mut block) {
                 continue;
@@ -157,6 +164,16 @@ impl EncodedBatch {
     fn rely_on_omissions(&mut self, table: &Arc<Table>) {
         self.with_omissions.insert(table.oid.0, Arc::clone(table));
     }
+}
+
+/// Splits a step into runs. Upserts that differ only in the `kept` columns share one.
+fn runs_of<'s>(step: &'s Step<'s>, kept: &[usize]) -> Vec<Run<'s>> {
+    share_upserts(step.runs(|column| step.table_changes.table.defaults_to_null(column)), kept)
+}
+
+fn has_few_shared_runs(step: &Step<'_>) -> bool {
+    let kept = statement::kept_columns(step);
+    !kept.is_empty() && !step.is_ordered && runs_of(step, &kept).len() <= FEW_RUNS
 }
 
 /// Returns whether a statement may name the columns of this run. Each list of columns is a new entry in the

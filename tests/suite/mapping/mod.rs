@@ -20,6 +20,7 @@ mod replica;
 mod round_trips;
 mod schema_files;
 mod server_costs;
+mod shared_upserts;
 mod tables;
 mod timestamp_triggers;
 mod triggers;

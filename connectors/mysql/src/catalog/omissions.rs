@@ -12,6 +12,7 @@ use crate::quote;
 pub(crate) struct Omissions {
     accepts_default: Vec<bool>,
     can_keep: Vec<bool>,
+    defaults_to_null: Vec<bool>,
 }
 
 impl Omissions {
@@ -21,10 +22,14 @@ impl Omissions {
         let rules = table.columns.iter().zip(&table.kinds).map(|(column, kind)| {
             let name = quote::identifier(&column.name);
             let Some(words) = items.iter().find(|words| words.first() == Some(&&*name)) else {
-                return (false, false);
+                return (false, false, false);
             };
 
-            let accepts_default = match definition::word_after(words, "DEFAULT") {
+            let default = definition::word_after(words, "DEFAULT");
+            let defaults_to_null = default.is_none_or(|default| default == "NULL")
+                && !words.iter().any(|word| ["NOT", "AUTO_INCREMENT"].contains(word));
+
+            let accepts_default = match default {
                 // An expression with a quoted name may read a column that the statement has not assigned yet.
                 Some(default) => {
                     definition::is_literal(default, &MYSQL)
@@ -45,16 +50,21 @@ impl Omissions {
             };
 
             // Any assignment suppresses ON UPDATE CURRENT_TIMESTAMP.
-            (accepts_default, is_copied_exactly && !words.contains(&"UPDATE"))
+            (accepts_default, is_copied_exactly && !words.contains(&"UPDATE"), defaults_to_null)
         });
 
-        let (accepts_default, can_keep) = rules.unzip();
-        Self { accepts_default, can_keep }
+        let (accepts_default, can_keep, defaults_to_null) = rules.collect();
+        Self { accepts_default, can_keep, defaults_to_null }
     }
 
     /// Returns whether the keyword DEFAULT in an INSERT is the same as omitting the column.
     pub(crate) fn accepts_default(&self, column: usize) -> bool {
         self.accepts_default.get(column) == Some(&true)
+    }
+
+    /// Returns whether the keyword DEFAULT stands for NULL.
+    pub(crate) fn defaults_to_null(&self, column: usize) -> bool {
+        self.defaults_to_null.get(column) == Some(&true)
     }
 
     /// Returns whether assigning the column to itself in an update is the same as omitting it.

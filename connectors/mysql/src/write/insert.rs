@@ -137,12 +137,11 @@ impl<'p> SqlBuilder<'p> {
     }
 
     /// Appends the list of rows. The server evaluates a row and then writes it, before it turns to the next.
-    /// If the rows of an upsert differ in their columns, each one therefore stores its number in a variable,
-    /// which tells the assignments what it sets.
+    /// If the rows [need numbers](needs_row_numbers), each one therefore stores its own in a variable, which
+    /// tells the assignments what it sets.
     fn values(&mut self, rows: &[StepRow<'p>], columns: &[usize], ids: Option<&ProposedIds>) {
         let table_changes = self.table_changes;
-        let is_mixed = rows.chunk_by(StepRow::has_same_columns).nth(1).is_some();
-        let numbered = table_changes.key.first().filter(|_| is_mixed && table_changes.mode == Mode::Upsert);
+        let numbered = table_changes.key.first().filter(|_| needs_row_numbers(table_changes, rows, columns));
         self.push("VALUES ");
         self.list(",", rows.iter().zip(1..), |sql, (row, number): (_, usize)| {
             let mut cells = row.group.columns.iter().zip(row.group.cells(row.index)).peekable();
@@ -163,6 +162,35 @@ impl<'p> SqlBuilder<'p> {
             sql.push(")");
         });
     }
+}
+
+/// Returns the columns that only some of the rows set.
+fn optional_columns(table_changes: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> Vec<usize> {
+    let samples = Vec::from_iter(rows.chunk_by(StepRow::has_same_columns).map(|alike| alike[0]));
+    let is_omitted = |column: &usize| samples.iter().any(|row| !row.sets(table_changes, *column));
+    columns.iter().copied().filter(is_omitted).collect()
+}
+
+/// Returns whether an upsert must number its rows to know which columns each one sets. That costs MySQL
+/// several times as much, and is not needed if a row proposes NULL for exactly the columns that it omits.
+fn needs_row_numbers(table_changes: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> bool {
+    if table_changes.mode != Mode::Upsert {
+        return false;
+    }
+
+    let table = &*table_changes.table;
+    let optional = optional_columns(table_changes, rows, columns);
+    let is_null_if_omitted = |column: &usize| {
+        table.omissions.defaults_to_null(*column)
+            && table_changes.changes.merge().expression(*column).is_none()
+            && !table.behaviour.triggers_may_change_proposal(&table.columns[*column])
+    };
+    let has_explicit_null = |row: &StepRow<'_>| {
+        let mut cells = row.group.columns.iter().zip(row.group.cells(row.index));
+        cells.any(|(column, cell)| cell.is_none() && optional.contains(column))
+    };
+
+    !optional.is_empty() && (!optional.iter().all(is_null_if_omitted) || rows.iter().any(has_explicit_null))
 }
 
 /// Returns the assignments of ON DUPLICATE KEY UPDATE. The first one also evaluates the `guards`.
@@ -195,10 +223,13 @@ fn assignments(
 
     let version = merge.version_among(columns);
     changed.sort_by_key(|column| Some(*column) != version.filter(|version| is_text(table, *version)));
-    let is_mixed = rows.chunk_by(StepRow::has_same_columns).nth(1).is_some();
+    let optional = optional_columns(table_changes, rows, columns);
+    let has_row_numbers = needs_row_numbers(table_changes, rows, columns);
     let all = changed.iter().map(|column| {
         let mut conditions = std::mem::take(&mut guards);
-        if is_mixed && !rows.iter().all(|row| row.sets(table_changes, *column)) {
+        if optional.contains(column) && !has_row_numbers {
+            conditions.push(format!("VALUES({}) IS NOT NULL", name(table, *column)));
+        } else if optional.contains(column) {
             let flags: String =
                 rows.iter().map(|row| if row.sets(table_changes, *column) { '1' } else { '0' }).collect();
             conditions.push(format!("MID(_binary'{flags}', @oncesink_row, 1) = '1'"));

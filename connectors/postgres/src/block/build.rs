@@ -40,6 +40,10 @@ struct RowStep<'c> {
 }
 
 impl<'c> BlockBuilder<'c> {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.steps.is_empty()
+    }
+
     pub(crate) fn is_full(&self) -> bool {
         self.steps.len() >= STEPS_MAX || self.arrays >= PARAMETERS_MAX
     }

@@ -26,6 +26,7 @@ mod triggers;
 mod types;
 mod user_code;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -159,6 +160,9 @@ pub struct Table {
     /// `encode.rs` fills it. Optional fields can produce thousands of lists, and each statement takes an
     /// entry in the server's statement statistics.
     pub(crate) column_lists: Arc<std::sync::Mutex<Vec<Vec<usize>>>>,
+    /// The columns that shared upserts have kept so far. Later ones name all of them, so that their text does
+    /// not depend on the rare fields that a batch happens to have.
+    pub(crate) kept_columns: Arc<std::sync::Mutex<BTreeSet<usize>>>,
 }
 
 impl Table {
@@ -187,6 +191,12 @@ impl Table {
         self.row_security && self.column_types(key).any(lacks_leakproof_equality)
     }
 
+    /// Returns whether one statement can find and lock many rows, and locks no partition or child table that
+    /// single rows would leave alone.
+    pub(crate) fn has_plain_lookups(&self) -> bool {
+        self.partitioning.columns.is_empty() && !self.has_children && !self.row_lock().is_empty()
+    }
+
     /// Returns whether a lookup by this key can select one partition and use an index in it.
     pub(crate) fn finds_partition_of(&self, key: &[usize]) -> bool {
         !self.partitioning.columns.is_empty() && self.index_within(key).is_some() && !self.scans_for(key)
@@ -201,6 +211,13 @@ impl Table {
     /// Returns whether NULL in a new row is the same as omitting the column.
     pub(crate) fn defaults_to_null(&self, column: usize) -> bool {
         self.omissions.get(column).is_some_and(|omission| omission.default.as_deref() == Some("NULL"))
+    }
+
+    /// Returns whether an upsert can send NULL for an omitted column, and then assign the stored value.
+    pub(crate) fn can_keep(&self, column: usize) -> bool {
+        self.defaults_to_null(column)
+            && self.omissions[column].may_reassign
+            && self.column_type(column).is_some()
     }
 
     /// Returns the type of a column.

@@ -99,27 +99,59 @@ fn joined_rows_max(run: &Run<'_>) -> usize {
     (1..=rows_max).take_while(fits).count()
 }
 
-/// Returns the ON CONFLICT clause, if the mode has one. See [`assignments`] for `optional`.
-pub(super) fn on_conflict(table_changes: &TableChanges, columns: &[usize], optional: &[usize]) -> String {
+/// Returns the ON CONFLICT clause, if the mode has one. See [`assignments`] for `optional`, and [`or_stored`]
+/// for `kept`.
+pub(super) fn on_conflict(
+    table_changes: &TableChanges,
+    columns: &[usize],
+    optional: &[usize],
+    kept: &[usize],
+) -> String {
     let merge = table_changes.changes.merge();
     let table = &*table_changes.table;
     let key = match table_changes.key.as_slice() {
         [] => String::new(),
         key => format!(" ({})", quote::list(table.names(key))),
     };
+    let proposed = column_of(table, "EXCLUDED");
+    let new = |column| or_stored(table, kept, column, proposed(column));
     let set = match table_changes.mode {
         Mode::Insert => return String::new(),
         Mode::InsertIgnore => Vec::new(),
-        _ => assignments(table, &table_changes.key, merge, columns, optional, column_of(table, "EXCLUDED")),
+        _ => assignments(table, &table_changes.key, merge, columns, optional, new),
     };
     if set.is_empty() {
         return format!(" ON CONFLICT{key} DO NOTHING");
     }
     format!(
-        " ON CONFLICT{key} DO UPDATE SET {}{}",
+        " ON CONFLICT{key} DO UPDATE SET {}{}{}",
         set.join(", "),
-        unless_older(table, merge, columns, "WHERE", column_of(table, "EXCLUDED"))
+        unless_older(table, merge, columns, "WHERE", &proposed),
+        unless_only_key(table_changes, columns, kept, "WHERE", &proposed)
     )
+}
+
+/// Returns the `new` value of a column. If that is NULL, a `kept` column gets its stored value instead.
+pub(super) fn or_stored(table: &Table, kept: &[usize], column: usize, new: String) -> String {
+    if kept.contains(&column) { format!("COALESCE({new}, {})", column_of(table, "t")(column)) } else { new }
+}
+
+/// Returns the condition that skips a row with nothing but its key, which must not fire update triggers. It
+/// starts with `word`, and is empty if all rows assign some column, such as a version.
+pub(super) fn unless_only_key(
+    table_changes: &TableChanges,
+    columns: &[usize],
+    kept: &[usize],
+    word: &str,
+    new: impl Fn(usize) -> String,
+) -> String {
+    let TableChanges { table, key, .. } = table_changes;
+    if columns.iter().any(|column| is_assigned(table, key, *column) && !kept.contains(column)) {
+        return String::new();
+    }
+
+    let has_value = Vec::from_iter(kept.iter().map(|column| format!("{} IS NOT NULL", new(*column))));
+    format!(" {word} ({})", has_value.join(" OR "))
 }
 
 /// Selects the positions of the keys that have a row in the table `t`.

@@ -48,7 +48,7 @@ pub(super) fn from_parameters(run: &Run<'_>) -> Vec<WriteStatement> {
     let table_changes = run.step.table_changes;
     let stored = table_changes.changes.merge().stored_columns(&run.columns);
     let into = into(&table_changes.table, &stored);
-    let conflict = by_key::on_conflict(table_changes, &stored, &[]);
+    let conflict = by_key::on_conflict(table_changes, &stored, &[], &run.kept);
     let insert = |rows| {
         let source = RowSource::new(&table_changes.table, rows, &run.columns);
         let select = expression::select(

@@ -3,6 +3,7 @@
 //! Invariant: the lookup and the write are one statement, and an upsert locks the rows that it finds. A row
 //! that another transaction inserts or deletes meanwhile is therefore still written.
 
+use oncesink_sql::internal::sink::Operation;
 use oncesink_sql::plan::{AcceptedValueKind, Mode, Table as _};
 
 use super::by_key::{self, column_of};
@@ -45,7 +46,7 @@ pub(super) fn with_stored_ids(run: &Run<'_>, sequences: &[&SequenceColumn]) -> O
     }
 
     let into = insert::into(table, &columns);
-    let conflict = by_key::on_conflict(table_changes, &stored, &[]);
+    let conflict = by_key::on_conflict(table_changes, &stored, &[], &run.kept);
     statements(run, LookupForm::Subquery, |source, same_key| {
         let mut values = new_values(table_changes, &stored);
         for (sequence, oid) in sequences.iter().zip(&oids) {
@@ -66,26 +67,27 @@ pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     let stored = merge.stored_columns(&run.columns);
 
     let set = by_key::assignments(table, key, merge, &stored, &[], |column| {
-        expression::value(table, merge, column)
+        by_key::or_stored(table, &run.kept, column, expression::value(table, merge, column))
     });
     let has_update = table_changes.mode == Mode::Upsert && !set.is_empty();
-    if has_update && run.rows.len() > 1 && order_of_updates_matters(run, &stored) {
+    if has_update && run.rows.len() > 1 && order_of_updates_matters(table_changes, &stored) {
         return None;
     }
 
     let update = |same_key: &str| {
         format!(
-            ", \"oncesink updates\" AS (UPDATE {} AS t SET {} FROM {ROWS} AS k WHERE k.{EXISTS} AND {same_key}{})",
+            ", \"oncesink updates\" AS (UPDATE {} AS t SET {} FROM {ROWS} AS k WHERE k.{EXISTS} AND {same_key}{}{})",
             table.sql(),
             set.join(", "),
-            by_key::unless_older(table, merge, &run.columns, "AND", column_of(table, "k"))
+            by_key::unless_older(table, merge, &run.columns, "AND", column_of(table, "k")),
+            by_key::unless_only_key(table_changes, &stored, &run.kept, "AND", column_of(table, "k"))
         )
     };
     let insert = format!(
         "INSERT INTO {} SELECT {} FROM {ROWS} AS k WHERE NOT k.{EXISTS}{}",
         insert::into(table, &stored),
         new_values(table_changes, &stored),
-        by_key::on_conflict(table_changes, &stored, &[])
+        by_key::on_conflict(table_changes, &stored, &[], &run.kept)
     );
     statements(run, LookupForm::Join, |source, same_key| {
         let found = select_stored(table_changes, "1", same_key);
@@ -96,16 +98,21 @@ pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     })
 }
 
+/// Returns whether a run locks enough rows to be worth planning a statement for. The limit is lower with a
+/// timestamp trigger, where almost every batch with a delete locks its rows.
+pub(crate) fn is_long_lock(run: &Run<'_>) -> bool {
+    let triggers = &run.step.table_changes.table.behaviour.triggers;
+    let rows_min = if triggers.iter().any(|trigger| trigger.is_timestamp) { 50 } else { 500 };
+    run.step.operation == Operation::Lock && run.rows.len() >= rows_min
+}
+
 /// Returns statements that lock the existing rows of a long run. As a join, each would scan a table of up to
 /// some hundred thousand rows.
 pub(super) fn locks(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     let TableChanges { table, mode, .. } = run.step.table_changes;
 
-    // A short run is not worth planning a statement for, unless a join would search every partition. The limit
-    // is lower with a timestamp trigger, where almost every batch with a delete locks its rows.
-    let is_stamped = table.behaviour.triggers.iter().any(|trigger| trigger.is_timestamp);
-    let rows_min = if is_stamped { 50 } else { 500 };
-    if run.rows.len() < rows_min && table.composite_hash_columns.is_empty() {
+    // A short run is locked with a join, unless that would search every partition.
+    if !is_long_lock(run) && table.composite_hash_columns.is_empty() {
         return None;
     }
 
@@ -118,14 +125,14 @@ pub(super) fn locks(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
 }
 
 /// Returns whether the table could notice in which order these columns of the rows are updated.
-pub(super) fn order_of_updates_matters(run: &Run<'_>, stored: &[usize]) -> bool {
-    let TableChanges { table, key, .. } = run.step.table_changes;
+pub(super) fn order_of_updates_matters(table_changes: &TableChanges, stored: &[usize]) -> bool {
+    let TableChanges { table, key, .. } = table_changes;
     let may_change = |column: &usize| {
         !key.contains(column)
             && (stored.contains(column) || table.columns[*column].takes == AcceptedValueKind::Generated)
     };
     let is_observed = (table.behaviour.triggers_observe_order(&table.columns)
-        && !run.step.table_changes.has_harmless_triggers())
+        && !table_changes.has_harmless_triggers())
         || table.behaviour.related_columns.iter().any(may_change);
     let may_repeat_key = !key.iter().all(|column| table.knows_equal_keys(*column));
     is_observed || may_repeat_key

@@ -1,5 +1,5 @@
 //! Chooses the statements that write a run. A *step* applies one operation, such as an insert, to rows of one
-//! table. A *run* is a sequence of a step's rows that set the same columns.
+//! table. A *run* is a sequence of a step's rows for which a statement names the same columns.
 //!
 //! [`for_run`] decides whether the whole run can be written at once. Many plain inserts then use binary COPY,
 //! and all other rows are passed as parameters. Otherwise the rows are written one at a time, in a PL/pgSQL
@@ -16,9 +16,12 @@ mod insert;
 mod lookup;
 mod partitioned;
 pub(crate) mod replanning;
+mod shared_upsert;
 pub(crate) mod single_row;
 
 pub(crate) use array::{RowSource, append_cell};
+pub(crate) use lookup::is_long_lock;
+pub(crate) use shared_upsert::kept_columns;
 
 use oncesink_sql::internal::sink::{MissingRow, Operation};
 use oncesink_sql::plan::Mode;
@@ -175,7 +178,7 @@ fn prefers_joined_update(run: &Run<'_>) -> bool {
 
     table.finds_partition_of(&table_changes.key)
         && !table.behaviour.triggers_observe_order(&table.columns)
-        && !lookup::order_of_updates_matters(run, &stored)
+        && !lookup::order_of_updates_matters(table_changes, &stored)
 }
 
 /// Returns the statements that insert or upsert all rows of a run, or `None` if the rows must be written one

@@ -179,7 +179,7 @@ impl RowStatements<'_> {
         let table_changes = self.step.table_changes;
         let table = &*table_changes.table;
         let stored = self.stored();
-        let conflict = by_key::on_conflict(table_changes, &stored, self.optional);
+        let conflict = by_key::on_conflict(table_changes, &stored, self.optional, &[]);
         if stored.is_empty() {
             return format!("INSERT INTO {} DEFAULT VALUES{conflict}", table.sql());
         }

@@ -20,6 +20,7 @@ mod open;
 mod outcome;
 mod runs;
 mod search;
+mod shared_upserts;
 mod steps;
 
 use std::collections::BTreeSet;
@@ -40,6 +41,7 @@ pub use self::locks::add_lock_steps;
 pub use self::outcome::{BatchSummary, MissingRow};
 pub use self::runs::Run;
 pub use self::search::{Findings, Search};
+pub use self::shared_upserts::share_upserts;
 pub use self::steps::{Operation, Step, StepRow};
 use crate::batch::encode::TopicMappings;
 use crate::config::TableSinkConfig;

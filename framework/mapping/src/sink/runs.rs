@@ -14,12 +14,15 @@ pub struct Run<'s, T> {
     pub rows: &'s [StepRow<'s>],
     /// A row that omits one of these columns sends NULL for it.
     pub columns: Vec<usize>,
+    /// The columns in which NULL leaves the stored value unchanged. Only a [shared
+    /// upsert](super::share_upserts) has any.
+    pub kept: Vec<usize>,
 }
 
 impl<T> Run<'_, T> {
     /// Returns a run with one of the rows.
     pub fn only(&self, nth: usize) -> Self {
-        Self { step: self.step, rows: &self.rows[nth..=nth], columns: self.columns.clone() }
+        Self { rows: &self.rows[nth..=nth], columns: self.columns.clone(), kept: self.kept.clone(), ..*self }
     }
 }
 
@@ -77,7 +80,7 @@ impl<T: Table> Step<'_, T> {
     /// key twice.
     pub fn runs(&self, defaults_to_null: impl Fn(usize) -> bool) -> Vec<Run<'_, T>> {
         let table_changes = self.table_changes;
-        let run = |rows, columns| Run { step: self, rows, columns };
+        let run = |rows, columns| Run { step: self, rows, columns, kept: Vec::new() };
         match self.operation {
             Operation::Lock | Operation::Find => vec![run(&self.rows[..], table_changes.key.clone())],
             Operation::Insert

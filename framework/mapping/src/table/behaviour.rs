@@ -66,6 +66,13 @@ impl TableBehaviour {
             || self.triggers.iter().any(|trigger| trigger.is_for_each_row && observes_order(trigger))
     }
 
+    /// Returns whether a trigger may change this column in the row that an upsert proposes.
+    pub fn triggers_may_change_proposal(&self, column: &Column) -> bool {
+        let mut before_insert = self.triggers.iter().filter(|trigger| trigger.is_before && trigger.on_insert);
+        self.has_hidden_triggers
+            || before_insert.any(|trigger| !trigger.is_timestamp || trigger.sets(&column.name))
+    }
+
     /// Returns the related columns, and those from which the server may generate one of them.
     pub(crate) fn related_columns_with_inputs(&self, columns: &[Column]) -> Vec<usize> {
         let mut related = self.related_columns.clone();

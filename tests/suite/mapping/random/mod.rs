@@ -1,13 +1,15 @@
 //! Random tables, mappings and batches give the same rows and dead letters as a reference that applies one
 //! record at a time. [`reference::Force`] describes the only difference that is allowed, and [`order`] the
 //! order that the writes must have. For complete records, [`server_upsert`] uses the server's own statement
-//! as the reference. [`triggers`] also compares the tables that triggers write.
+//! as the reference. [`triggers`] also compares the tables that triggers write, and [`omitted_nulls`] the
+//! result of writing each record by itself.
 //!
 //! `ONCESINK_TEST_SEEDS` chooses the seeds, as in `7`, `0..500` or `7,20..30`.
 
 mod compare;
 mod features;
 pub(crate) mod generator;
+mod omitted_nulls;
 mod order;
 pub(crate) mod reference;
 mod render;

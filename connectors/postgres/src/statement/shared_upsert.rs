@@ -1,0 +1,51 @@
+//! Decides which columns a shared upsert keeps on Postgres, in addition to the rules of
+//! [`Step::may_keep`](oncesink_sql::internal::sink::Step::may_keep).
+//!
+//! Invariant: the statement for a shared run has the effect of writing its rows one at a time. That includes
+//! the numbers that they draw from sequences.
+
+use std::sync::PoisonError;
+
+use super::{RowSource, lookup};
+use crate::catalog::{self, SequenceColumn};
+use crate::sink::{Step, TableChanges};
+
+/// Returns the columns to keep, in ascending order. There are none unless the rows of the step differ.
+pub(crate) fn kept_columns(step: &Step<'_>) -> Vec<usize> {
+    let table = &*step.table_changes.table;
+    let mut columns = step.columns_to_keep();
+    columns.retain(|column| table.can_keep(*column));
+
+    // A user's code could see the rows that its statement has written, or miss them.
+    if columns.is_empty() || catalog::may_run_queries(table) {
+        return Vec::new();
+    }
+
+    // Without arrays, each omitted value would be a parameter of its own, which can be slower than a block.
+    let stored = step.table_changes.all_columns(&step.rows);
+    if !RowSource::uses_arrays(table, &stored) || !spares_sequences(step.table_changes, &stored) {
+        return Vec::new();
+    }
+
+    let mut ever_kept = table.kept_columns.lock().unwrap_or_else(PoisonError::into_inner);
+    ever_kept.extend(columns);
+    ever_kept.iter().copied().filter(|column| step.may_keep(*column)).collect()
+}
+
+/// Returns whether one statement can leave the sequences alone for existing rows, as single rows do, and
+/// takes no further locks for that.
+fn spares_sequences(table_changes: &TableChanges, stored: &[usize]) -> bool {
+    let TableChanges { table, key, .. } = table_changes;
+    let sequences = lookup::sequences_to_spare(table_changes, key);
+    if sequences.is_empty() {
+        return true;
+    }
+
+    let can_be_proposed = |sequence: &&SequenceColumn| sequence.callable.is_some() && sequence.may_reuse_id;
+    let may_update = table.behaviour.insert_triggers.is_none();
+
+    table.has_plain_lookups()
+        && (may_update || sequences.iter().all(can_be_proposed))
+        // An upsert that assigns a unique column blocks foreign keys, even if the value stays the same.
+        && !lookup::order_of_updates_matters(table_changes, stored)
+}
