@@ -72,6 +72,31 @@ async fn a_batch_takes_one_statement_for_its_rows_and_one_for_its_deletes_on_pos
     }
 }
 
+/// Such a batch has four steps besides the one that locks its orders.
+#[tokio::test]
+async fn a_lock_step_does_not_cause_single_rows_on_postgres() {
+    const MAPPINGS: &str = "table = [
+        { table = 'orders', mode = 'upsert', key = ['ext'], delete = 'tombstone' },
+        { table = 't', mode = 'replace', key = ['ext'], rows = 'value.lines', delete = 'tombstone' }]";
+    let setup = format!(
+        "CREATE TABLE orders (ext int PRIMARY KEY, name text, at timestamptz);
+         CREATE TABLE t (ext int REFERENCES orders, n int, at timestamptz);
+         {} {LOG_STATEMENTS}
+         CREATE TRIGGER on_row BEFORE UPDATE ON orders FOR EACH ROW EXECUTE FUNCTION on_row();
+         GRANT ALL ON orders TO @role",
+        on_postgres()
+    );
+
+    for count in [20, 200] {
+        let mut fixture = Fixture::on_postgres(&setup, MAPPINGS).await;
+
+        let records = descending_with_deletes(count, r#""name":"b","lines":[{"n":1},{"n":2}]"#);
+        assert!(fixture.write(records).await.is_empty());
+
+        assert_eq!(fixture.query(CALLS).await, "DELETE 1 INSERT 1", "{count} records");
+    }
+}
+
 /// The first table needs a lookup for its check. The role may not use the sequence of the second.
 #[tokio::test]
 async fn rows_that_are_looked_up_share_one_statement_on_postgres() {
@@ -128,25 +153,25 @@ async fn a_batch_is_one_upsert_on_mysql() {
         "CREATE TABLE t (ext int PRIMARY KEY, name text, n int, at datetime(6) DEFAULT NOW(6)); {ON_MYSQL}"
     );
 
-    let descending = || (1..=100).rev().map(|ext| (ext, COMPLETE));
-
-    let mut fixture = Fixture::on_mysql(&setup, "table = { mode = 'upsert', delete = 'none' }").await;
+    let mut fixture = Fixture::on_mysql(&setup, UPSERT).await;
     for rows in ["new", "existing"] {
-        assert!(fixture.write(descending()).await.is_empty());
-        assert_eq!(fixture.query(COUNTS).await, "100 1", "{rows} rows");
+        assert!(fixture.write(descending_with_deletes(100, COMPLETE)).await.is_empty());
+        assert_eq!(fixture.query(COUNTS).await, "95 1", "{rows} rows");
     }
 
     // These rows are looked up, so that an outdated record does not fire the trigger.
-    let mut fixture = Fixture::on_mysql(&setup, "table = { newer = 'n', delete = 'none' }").await;
-    assert!(fixture.write(descending()).await.is_empty());
-    assert_eq!(fixture.query(COUNTS).await, "100 1");
+    let mut fixture = Fixture::on_mysql(&setup, "table = { newer = 'n', delete = 'tombstone' }").await;
+    assert!(fixture.write(descending_with_deletes(100, COMPLETE)).await.is_empty());
+    assert_eq!(fixture.query(COUNTS).await, "95 1");
 }
 
-/// A delete that overtook the insert of a lower key could deadlock with an application that waits for its row.
+/// A delete that overtook the insert of a lower key could deadlock with an application that waits for its row
+/// in a secondary index.
 #[tokio::test]
-async fn deletes_keep_their_place_among_the_rows_on_mysql() {
+async fn deletes_keep_their_place_among_the_rows_with_a_natural_key_on_mysql() {
     let setup = format!(
-        "CREATE TABLE t (ext int PRIMARY KEY, name text, n int, at datetime(6) DEFAULT NOW(6)); {ON_MYSQL}"
+        "CREATE TABLE t (id bigint AUTO_INCREMENT PRIMARY KEY, ext int UNIQUE, name text, n int,
+                         at datetime(6) DEFAULT NOW(6)); {ON_MYSQL}"
     );
     let mut fixture = Fixture::on_mysql(&setup, UPSERT).await;
 

@@ -9,13 +9,15 @@ use oncesink_sql::internal::sink::{NewRowRules, TableBehaviour};
 
 use super::{CatalogTrigger, Table};
 
-/// The table must already have its definition, its columns and its triggers. `rules` describes the columns.
+/// The table must already have its definition, its columns, its unique indexes and its triggers. `rules`
+/// describes the columns.
 pub(super) fn of(table: &Table, mut rules: NewRowRules, is_replica: bool) -> TableBehaviour {
     let mut behaviour = TableBehaviour::default();
     behaviour.triggers = table.triggers.iter().flatten().map(CatalogTrigger::classify).collect();
     behaviour.has_hidden_triggers = table.triggers.is_none();
     behaviour.conflicts_fire_triggers = behaviour.triggers.iter().any(|trigger| trigger.on_update);
-    behaviour.locks_gaps = true;
+    // A search for one value of the primary key locks only the row, even if that is deleted.
+    behaviour.locks_gaps = table.unique.iter().any(|index| index.name != "PRIMARY");
 
     for words in definition::items(&table.definition, &MYSQL) {
         let text = words.join(" ");

@@ -159,8 +159,8 @@ pub(crate) async fn read(
     }
 
     table.omissions = Omissions::of(&table);
-    table.behaviour = behaviour::of(&table, rules, tx.is_replica());
     read_unique(tx, &mut table).await?;
+    table.behaviour = behaviour::of(&table, rules, tx.is_replica());
     table.unsearchable_indexes = super::unique::unsearchable(&table);
     table.cascades = !tx.is_replica() && cascades(tx, &table).await?;
 
