@@ -59,7 +59,8 @@ impl Options {
                 "--production" => {
                     let large = production::ALL.map(|workload| workload.name);
                     let natural = natural_keys::ALL.map(|workload| workload.name);
-                    options.names.extend(large.into_iter().chain(natural).map(str::to_owned));
+                    let stamped = production::stamped::ALL.map(|workload| workload.name);
+                    options.names.extend(large.into_iter().chain(stamped).chain(natural).map(str::to_owned));
                 }
                 "--json" => options.json = Some(arguments.next().ok_or("--json needs a file")?),
                 "--base" => options.base = Some(arguments.next().ok_or("--base needs a binary")?.into()),
@@ -174,6 +175,10 @@ async fn measure(options: &Options) -> Vec<Figure> {
     let large = Vec::from_iter(production::ALL.iter().filter(|workload| options.wants(workload.name)));
     if !large.is_empty() {
         figures.extend(production::measure(&large, kafka().await, options.rounds()).await);
+    }
+
+    for workload in production::stamped::ALL.iter().filter(|workload| options.wants(workload.name)) {
+        figures.extend(workload.measure(kafka().await, options.base.as_deref(), options.rounds()).await);
     }
 
     let natural = Vec::from_iter(natural_keys::ALL.iter().filter(|workload| options.wants(workload.name)));

@@ -8,6 +8,7 @@ mod changes;
 mod mysql;
 mod postgres;
 mod server;
+pub(crate) mod stamped;
 mod trial;
 
 use oncesink_test_support::kafka::Kafka;
