@@ -17,7 +17,7 @@ use super::VerifiableDatabase;
 use super::doubts::{Cause, Evidence, Scope};
 use super::history::length;
 use super::letters::{self, DeadLetterSummary, ReplayedContent};
-use super::model::{EntryKind, RecordFate, UnwrittenKind, apply_records};
+use super::model::{EntryKind, ReplayedRecord, UnwrittenKind, apply_records};
 use super::run::Verification;
 use super::sources::LogGaps;
 
@@ -78,7 +78,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                 }
             }
 
-            self.sources.partitions[source].position = range.to;
+            self.sources.partitions[source].replayed_until = range.to;
             self.offsets_read += length(range);
             (self.request.progress)(self.offsets_read, total);
             lookups.end_after(self.store, LOOKUP_TRANSACTION_MAX).await;
@@ -119,20 +119,17 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         let map = || self.sink.mappings().row_changes(topic, &destinations, &records);
         let changes = self.request.sink.schemas.answer(&records, map).await??;
 
-        let with_fates = records.into_iter().map(|record| {
+        let replayed = records.into_iter().zip(changes).map(|(record, found)| {
             let offset = record.offset();
-            let fate = partition.history.fate(offset, letters.get(&offset)).unwrap_or_default();
+            let mut how_written =
+                partition.history.how_written(offset, letters.get(&offset)).unwrap_or_default();
+            if unrecorded.contains(&offset) {
+                how_written.doubt.get_or_insert(Cause::ExpiredIds);
+            }
             let compacted_until = gap_ends[gap_ends.partition_point(|end| *end <= offset).saturating_sub(1)];
-            let uncertain = fate.uncertain.or(unrecorded.contains(&offset).then_some(Cause::ExpiredIds));
-            (record, RecordFate { uncertain, gaps: LogGaps { compacted_until, ..partition.gaps }, ..fate })
+            ReplayedRecord { record, how_written, gaps: LogGaps { compacted_until, ..partition.gaps }, found }
         });
-        apply_records(
-            &mut tables,
-            &mut self.storage,
-            partition,
-            with_fates.zip(changes).collect(),
-            &mut self.records,
-        )
+        apply_records(&mut tables, &mut self.storage, partition, replayed.collect(), &mut self.records)
     }
 
     /// Notes the offsets that compaction may have removed from a part. Returns the end of the last gap before
@@ -145,7 +142,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             return Ok(ends);
         }
         let (partition, mut next) = (&mut self.sources.partitions[source], range.from);
-        partition.compacted += absent;
+        partition.compacted_offsets += absent;
         for offset in part.records().map(|record| record.offset()).chain([range.to]) {
             if offset > next {
                 partition.gaps.compacted_until = offset;
@@ -171,7 +168,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
 
         let mut rejected = part.clone();
         leave_out(part, |offset| {
-            let is_left_out = partition.history.fate(offset, letters.get(&offset)).is_none();
+            let is_left_out = partition.history.how_written(offset, letters.get(&offset)).is_none();
             self.records.dead_letters += u64::from(is_left_out && letters.contains_key(&offset));
             is_left_out
         });
@@ -187,7 +184,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
             leave_out(&mut rejected, |offset| {
                 letters
                     .get(&offset)
-                    .is_none_or(|letter| partition.history.fate(offset, Some(letter)).is_some())
+                    .is_none_or(|letter| partition.history.how_written(offset, Some(letter)).is_some())
             });
             self.note_unwritten(source, &rejected, UnwrittenKind::Pending).await?;
         }
@@ -239,7 +236,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         self.sources.partitions[source].has_duplicates |= written.len() < part.len();
         leave_out(part, |offset| !written.contains(&offset));
 
-        if self.sources.partitions.iter().all(|partition| partition.gaps.after(None).is_empty()) {
+        if self.sources.partitions.iter().all(|partition| partition.gaps.doubts_after(None).is_empty()) {
             unrecorded.clear();
         }
         // Another copy may have been written in place of the first one, which makes two rows differ.

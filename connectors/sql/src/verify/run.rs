@@ -84,13 +84,14 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
 
         for name in &names {
             let is_compared = tables.iter().any(|table| table.destination.topics.contains(name));
-            let identity =
+            let sink_and_tables =
                 is_compared.then(|| StoredSinkName::new(&section.name, &sink.table(name)).to_string());
-            sources
-                .topics
-                .insert(name.as_str().into(), SourceTopic { identity, is_named: topics.is_named(name) });
+            sources.topics.insert(
+                name.as_str().into(),
+                SourceTopic { sink_and_tables, is_named: topics.is_named(name) },
+            );
         }
-        sources.update(histories);
+        sources.update_histories(histories);
 
         let mut verification = Self {
             store,
@@ -120,7 +121,10 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
     async fn read_start(&mut self, mut tx: D::Tx) -> Result<(), Failure> {
         let section = self.request.sink;
         let sources = &mut self.sources;
-        sources.check_starts(section, &history::start_policies::<D::Store>(&mut tx, &section.group).await?);
+        sources.mark_unknown_starts(
+            section,
+            &history::start_policies::<D::Store>(&mut tx, &section.group).await?,
+        );
 
         let writers = OtherWriters::read::<D::Store>(&mut tx, &section.group, sources).await?;
         self.store.rollback(tx).await;
@@ -181,7 +185,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             if !is_current {
                 break;
             }
-            let mut ranges = self.sources.locate(&self.logs).await?;
+            let mut ranges = self.sources.ranges_to_replay(&self.logs).await?;
             // After a reset, the sink may read the later records again at any time.
             for (place, range) in ranges.iter_mut().filter(|_| self.request.predecessor.is_none()) {
                 range.to =
@@ -210,13 +214,13 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             let sink = history.sink.as_deref().filter(|_| is_new).and_then(StoredSinkName::parse);
             sink.is_some_and(|sink| self.tables.iter().any(|model| sink.has_table(&model.table().display())))
         });
-        self.is_outdated |= !self.sources.update(histories) || has_new_topic;
+        self.is_outdated |= !self.sources.update_histories(histories) || has_new_topic;
         Ok(!self.is_outdated)
     }
 
     /// Replays the records up to the offsets that were last read, within the transaction that read them.
     pub(super) async fn replay_rest(&mut self, tx: &mut D::Tx) -> Result<(), Failure> {
-        let ranges = self.sources.locate(&self.logs).await?;
+        let ranges = self.sources.ranges_to_replay(&self.logs).await?;
         self.replay(ranges, Lookups::Within(tx)).await
     }
 
@@ -258,7 +262,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
 
         let mut records = RecordCounts {
             skipped_offsets: self.sources.partitions.iter().map(|one| one.history.skipped()).sum(),
-            unread: self.sources.unread,
+            unread: self.sources.unread_offsets,
             ..self.records
         };
 
@@ -315,14 +319,15 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             gaps.push(VerificationGap::new("stopped", message));
         }
 
-        if let Some(lost) = list(&self.sources.lost) {
+        if let Some(lost) = list(&self.sources.expired_unread) {
             gaps.push(VerificationGap::new(
                 "expired_unread",
                 format!("Kafka has deleted {lost} before {reader} read them"),
             ));
         }
 
-        let unreadable = self.sources.partitions.iter().filter(|partition| partition.mismatch.is_some());
+        let unreadable =
+            self.sources.partitions.iter().filter(|partition| partition.unreadable_because.is_some());
         if let Some(places) = list(&Vec::from_iter(unreadable.map(|partition| partition.place.to_string()))) {
             let message = format!("no record of {places} was compared");
             gaps.push(VerificationGap::new("unreadable_log", message));

@@ -4,6 +4,7 @@ use oncesink_engine::Failure;
 
 use super::compare::TableComparison;
 use super::doubts::{Cause, Causes, Doubts, Evidence, Scope, list};
+use super::layout::ComparisonLayout;
 use super::model::{ExpectedRow, ExpectedRows, TableModel};
 use super::repair::TablePlanner;
 use super::report::{RecordCounts, TableReport, VerificationGap, VerifyOutcome};
@@ -43,33 +44,39 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                 message,
             );
         }
-        let (model, causes) = (&self.tables[index], &causes[index]);
-        let layout = query::layout::<D>(model, self.request.repair.is_some());
+
+        let model = &self.tables[index];
+        let causes = &causes[index];
+        let layout = ComparisonLayout::new::<D>(model, self.request.repair.is_some());
         let mut planner = self
             .request
             .repair
             .map(|options| TablePlanner::new(model, &self.sources, options, self.plan.room()));
         let tally = Tally::new(&layout, causes, &self.sources, self.request, planner.as_mut());
         let mut comparison = TableComparison::new(model, &layout, causes, &self.sources, tally);
+
+        // Equal checksums would not show these rows.
         let has_unverified =
             !loaded.doubts.within(causes.select(|reach| reach.evidence >= Evidence::Certain)).is_empty();
         let needs_rows = has_unverified || loaded.has_absent_keys || loaded.has_uncommitted_inserts;
-        let (mut rows, is_equal) = match needs_rows {
-            true => (0, false),
-            false => query::checksums::<D>(tx, [model.table(), &scratch.table], &layout).await?,
+
+        let rows_if_equal = match needs_rows {
+            true => None,
+            false => query::count_if_equal::<D>(tx, model.table(), &scratch.table, &layout).await?,
         };
-        if !is_equal {
+        if rows_if_equal.is_none() {
             let mut failure = None;
             let visit: &mut RowVisitor<'_> =
                 &mut |row| failure = comparison.push(row).err().or(failure.take());
             D::scan(tx, &query::sorted_rows::<D>(model, &scratch.table, &layout), visit).await?;
             failure.map_or(Ok(()), Err)?;
             comparison.end_group();
-            rows = comparison.stored_rows;
         }
+        let rows = rows_if_equal.unwrap_or(comparison.stored_rows);
+
         let examined = self.columns_to_examine(model);
         // If the role cannot read these columns, removing the scratch table makes the transaction usable again.
-        let empty = match query::empty_columns::<D>(tx, [model.table(), &scratch.table], &examined).await {
+        let empty = match query::empty_columns::<D>(tx, model.table(), &scratch.table, &examined).await {
             Err(failure) if is_outage(&failure) => return Err(failure),
             found => found.unwrap_or_default(),
         };

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use super::VerifyRequest;
 use super::doubts::{Cause, Causes, Doubts, Evidence};
+use super::layout::{ComparisonLayout, Identity, SelectedColumn};
 use super::model::{RecordId, RowDoubts};
-use super::query::{ComparedColumn, ComparisonLayout, Identity};
 use super::repair::{Restraint, TablePlanner};
 use super::report::{MismatchCounts, MismatchExample, MismatchKind, ValuesByColumn, VerificationGap};
 use super::sources::Sources;
@@ -21,15 +21,16 @@ pub(super) struct Finding<'r> {
     pub(super) expected: Option<(&'r RowDoubts, &'r RowValues)>,
     /// The record of the expected row, or of the row that an extra row duplicates.
     pub(super) record: Option<RecordId>,
-    pub(super) found: Option<&'r RowValues>,
-    /// The labels and the address of each stored row.
-    pub(super) labels: Vec<RowValues>,
-    /// The positions at which the rows differ.
-    pub(super) columns: Vec<usize>,
-    /// The record that deletes an extra row.
+    /// The compared values of the stored rows.
+    pub(super) stored: Option<&'r RowValues>,
+    /// The uncompared values and the address of each stored row.
+    pub(super) uncompared: Vec<RowValues>,
+    /// The positions at which the expected and the stored row differ.
+    pub(super) differing: Vec<usize>,
+    /// The record that deletes the key of an extra row.
     pub(super) deleted_by: Option<RecordId>,
-    /// The stored rows that have the values of a missing row, each with its labels.
-    pub(super) copies: Vec<RowValues>,
+    /// The whole stored rows that look like a missing row, as when only one of two equal rows is missing.
+    pub(super) lookalikes: Vec<RowValues>,
     /// What the comparison has noticed that rules out a correction.
     pub(super) restraint: Option<Restraint>,
 }
@@ -46,15 +47,21 @@ impl<'r> Finding<'r> {
             count,
             expected: Some(row),
             record: Some(record),
-            found: None,
-            labels: Vec::new(),
-            columns: Vec::new(),
+            stored: None,
+            uncompared: Vec::new(),
+            differing: Vec::new(),
             deleted_by: None,
-            copies: Vec::new(),
+            lookalikes: Vec::new(),
             restraint: None,
         }
     }
 
+    /// Returns the record that says what the row should be, or `None` for an extra row that no record explains.
+    pub(super) fn deciding_record(&self) -> Option<RecordId> {
+        self.record.or(self.deleted_by)
+    }
+
+    /// Returns whether the rows are extra, and have the compared values of an expected row.
     pub(super) fn is_duplicate(&self) -> bool {
         self.kind == MismatchKind::Extra && self.record.is_some() && !self.is_uncommitted()
     }
@@ -177,16 +184,18 @@ impl<'t> Tally<'t> {
     }
 
     pub(super) fn finish(mut self) -> Totals {
-        // An unverified row may be an edited one, unless the causes account for exactly these rows.
+        // An unverified extra row may be an edited one, unless the causes account for exactly these rows.
         let extra = self.unverified.iter().filter(|(class, _)| class.kind == MismatchKind::Extra);
         let count: u64 = extra.clone().map(|(_, rows)| rows.count).sum();
-        let is_accounted_for = count == 0
+        let are_extra_rows_explained = count == 0
             || (extra.clone().all(|(class, _)| class.is_limited)
                 && !self.limited.has(Cause::SkippedOffsets)
                 && self.causes.rows_max(self.limited) == Some(count));
 
         self.enforce_limits();
-        self.planner.iter_mut().for_each(|planner| planner.leave_edited_rows(self.layout, is_accounted_for));
+        self.planner
+            .iter_mut()
+            .for_each(|planner| planner.leave_edited_rows(self.layout, are_extra_rows_explained));
         let count = |kind| self.differences.get(&kind).map_or(0, |rows| rows.count);
         let counts = MismatchCounts {
             missing: count(MismatchKind::Missing),
@@ -235,29 +244,20 @@ fn example(
 ) -> MismatchExample {
     let expected = finding.expected.map(|(_, values)| values);
     let key = match layout.identity {
-        Identity::Content if finding.count > 1 => ValuesByColumn::new(),
-        Identity::Content => {
-            let stored = finding.found.into_iter().chain(finding.labels.last()).flatten();
+        Identity::WholeRow if finding.count > 1 => ValuesByColumn::new(),
+        Identity::WholeRow => {
+            let stored = finding.stored.into_iter().chain(finding.uncompared.last()).flatten();
             named(
-                layout
-                    .columns
-                    .iter()
-                    .chain(&layout.labels)
-                    .zip(stored)
-                    .filter(|(column, _)| layout.unique.contains(&column.index)),
+                layout.columns().zip(stored).filter(|(column, _)| layout.unique_key.contains(&column.index)),
             )
         }
-        _ => named(
-            layout.columns[..layout.identity_columns]
-                .iter()
-                .zip(finding.found.or(expected).into_iter().flatten()),
-        ),
+        _ => named(layout.identity_columns().iter().zip(finding.stored.or(expected).into_iter().flatten())),
     };
 
     let values = |values: Option<&RowValues>| {
-        let all = layout.columns.iter().zip(values.filter(|_| shows_values)?).enumerate();
+        let all = layout.compared.iter().zip(values.filter(|_| shows_values)?).enumerate();
         Some(named(
-            all.filter(|(nth, _)| finding.columns.is_empty() || finding.columns.contains(nth))
+            all.filter(|(nth, _)| finding.differing.is_empty() || finding.differing.contains(nth))
                 .map(|(_, cell)| cell),
         ))
     };
@@ -272,14 +272,14 @@ fn example(
         deleted_by: finding.deleted_by.filter(|_| !finding.is_duplicate()).map(position),
         duplicate: finding.is_duplicate(),
         uncommitted: finding.is_uncommitted(),
-        columns: finding.columns.iter().map(|nth| layout.columns[*nth].name.clone()).collect(),
+        columns: finding.differing.iter().map(|nth| layout.compared[*nth].name.clone()).collect(),
         cause: cause.map(Cause::code),
         expected: values(expected.filter(|_| !finding.is_uncommitted())),
-        found: values(finding.found),
+        found: values(finding.stored),
     }
 }
 
-fn named<'v>(cells: impl Iterator<Item = (&'v ComparedColumn, &'v Option<Vec<u8>>)>) -> ValuesByColumn {
+fn named<'v>(cells: impl Iterator<Item = (&'v SelectedColumn, &'v Option<Vec<u8>>)>) -> ValuesByColumn {
     let text = |bytes: &[u8]| {
         std::str::from_utf8(bytes).map_or_else(|_| format!("\\x{}", hex::encode(bytes)), String::from)
     };

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use oncesink_engine::position::after;
 
 use super::doubts::{Cause, Causes, Scope};
+use super::layout::Identity;
 use super::model::{RecordId, TableModel};
-use super::query::Identity;
 use super::report::UncommittedPartition;
 use super::sources::Sources;
 use crate::plan::Table;
@@ -63,7 +63,7 @@ impl UncommittedRows {
         let removed_rows = causes.rows_max(causes.select(|reach| reach.scope >= Scope::OtherRows));
         let has_rejections = model.causes.0.contains_key(&Cause::RejectedRecords);
         let assumes_distinct_records =
-            identity == Identity::Content && (has_rejections || removed_rows != Some(self.other_rows));
+            identity == Identity::WholeRow && (has_rejections || removed_rows != Some(self.other_rows));
 
         let mut report = Vec::new();
         for (source, progress) in self.partitions.into_iter().filter(|(_, progress)| progress.rows > 0) {

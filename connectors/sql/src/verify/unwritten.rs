@@ -22,9 +22,11 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
     /// Returns the ranges that the stored offsets have jumped over, and whose keys have not been read.
     fn pending_skipped_ranges(&self) -> Vec<(TopicPartition, Interval)> {
         let mut ranges = Vec::new();
-        for partition in self.sources.partitions.iter().filter(|partition| partition.mismatch.is_none()) {
+        for partition in
+            self.sources.partitions.iter().filter(|partition| partition.unreadable_because.is_none())
+        {
             for range in partition.skipped_ranges() {
-                let from = range.from.max(partition.skipped_position);
+                let from = range.from.max(partition.skipped_keys_read_until);
                 if from < range.to && self.changes_rows(partition.index) {
                     ranges.push((partition.place.clone(), Interval { from, ..range }));
                 }
@@ -76,13 +78,13 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         if has_gaps && self.sources.may_be_compacted(&self.logs, source).await? {
             self.note_unreadable(part.topic_partition(), part.interval())?;
         }
-        self.sources.partitions[source].skipped_position = part.interval().to;
+        self.sources.partitions[source].skipped_keys_read_until = part.interval().to;
         self.note_unwritten(source, part, UnwrittenKind::Skipped).await
     }
 
     fn note_unreadable(&mut self, place: &TopicPartition, range: Interval) -> Result<(), Failure> {
         let source = self.sources.index_of(place)?;
-        self.sources.partitions[source].skipped_position = range.to;
+        self.sources.partitions[source].skipped_keys_read_until = range.to;
         for table in self.tables.iter_mut().filter(|table| table.destination.topics.contains(&*place.topic)) {
             table.note_unknown_skipped(RecordId { source, offset: range.to - 1 });
         }

@@ -9,6 +9,11 @@ use oncesink_mapping::internal::{collected, text_version};
 /// The values of a row. `None` is NULL.
 pub(super) type RowValues = Vec<Option<Vec<u8>>>;
 
+/// Copies values out of the result of a query.
+pub(super) fn owned(values: &[Option<&[u8]>]) -> RowValues {
+    values.iter().map(|value| value.map(Vec::from)).collect()
+}
+
 /// How the values of a column are compared.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum ColumnMatchRule {
@@ -30,20 +35,20 @@ pub(super) enum ColumnMatchRule {
 }
 
 impl ColumnMatchRule {
-    pub(super) fn matches(self, expected: Option<&[u8]>, found: Option<&[u8]>) -> bool {
-        expected == found
+    pub(super) fn matches(self, expected: Option<&[u8]>, stored: Option<&[u8]>) -> bool {
+        expected == stored
             || match self {
                 Self::Exact => false,
-                Self::Json => {
-                    expected.zip(found).is_some_and(|(expected, found)| is_same_json(expected, found, false))
-                }
+                Self::Json => expected
+                    .zip(stored)
+                    .is_some_and(|(expected, stored)| is_same_json(expected, stored, false)),
                 Self::CollectedFields { is_merged } => {
-                    is_same_json(expected.unwrap_or(b"{}"), found.unwrap_or(b"{}"), is_merged)
+                    is_same_json(expected.unwrap_or(b"{}"), stored.unwrap_or(b"{}"), is_merged)
                 }
-                Self::Decimal => expected.map(without_trailing_zeros) == found.map(without_trailing_zeros),
+                Self::Decimal => expected.map(without_trailing_zeros) == stored.map(without_trailing_zeros),
                 Self::FloatSum { tolerance } => {
-                    number::<f64>(expected).zip(number::<f64>(found)).is_some_and(|(expected, found)| {
-                        (expected - found).abs() <= tolerance * expected.abs().max(1.0)
+                    number::<f64>(expected).zip(number::<f64>(stored)).is_some_and(|(expected, stored)| {
+                        (expected - stored).abs() <= tolerance * expected.abs().max(1.0)
                     })
                 }
             }
@@ -69,18 +74,20 @@ pub(super) fn number<N: FromStr>(text: Option<&[u8]>) -> Option<N> {
 }
 
 /// Returns false only if a stored version is known to be at most the expected one.
-pub(super) fn may_be_newer(class: Option<Class>, found: Option<&[u8]>, expected: Option<&[u8]>) -> bool {
-    let (Some(found), Some(expected)) = (found, expected) else { return found.is_some() };
-    let (found, expected) = (String::from_utf8_lossy(found), String::from_utf8_lossy(expected));
+pub(super) fn may_be_newer(class: Option<Class>, stored: Option<&[u8]>, expected: Option<&[u8]>) -> bool {
+    let (Some(stored), Some(expected)) = (stored, expected) else { return stored.is_some() };
+    let (stored, expected) = (String::from_utf8_lossy(stored), String::from_utf8_lossy(expected));
     match class {
-        _ if found == expected => false,
-        Some(Class::Text) => text_version::compare(&found, &expected).is_gt(),
+        _ if stored == expected => false,
+        Some(Class::Text) => text_version::compare(&stored, &expected).is_gt(),
         // The first 19 characters are the date and the whole seconds.
         Some(Class::Date | Class::WallTime | Class::Instant) => {
             let is_plain = |text: &str| text.as_bytes().get(4) == Some(&b'-') && !text.ends_with("BC");
-            !is_plain(&found) || !is_plain(&expected) || found.bytes().take(19).ge(expected.bytes().take(19))
+            !is_plain(&stored)
+                || !is_plain(&expected)
+                || stored.bytes().take(19).ge(expected.bytes().take(19))
         }
-        _ => decimal(&found).zip(decimal(&expected)).is_none_or(|(found, expected)| found > expected),
+        _ => decimal(&stored).zip(decimal(&expected)).is_none_or(|(stored, expected)| stored > expected),
     }
 }
 
@@ -90,8 +97,8 @@ mod tests {
 
     #[test]
     fn a_version_is_older_only_if_its_text_proves_it() {
-        let is_newer = |class, found: &str, expected: &str| {
-            may_be_newer(class, Some(found.as_bytes()), Some(expected.as_bytes()))
+        let is_newer = |class, stored: &str, expected: &str| {
+            may_be_newer(class, Some(stored.as_bytes()), Some(expected.as_bytes()))
         };
         assert!(is_newer(None, "10", "9") && !is_newer(None, "-10", "9") && is_newer(None, "NaN", "9"));
         assert!(is_newer(Some(Class::Text), "log.10", "log.9"));

@@ -50,7 +50,7 @@ impl OtherWriters {
         let partitions = sources.of_topics(&destination.topics);
         let was_taken_over = partitions.iter().any(|partition| partition.history.was_taken_over);
         let initial = self.writers.initial_rows(&name, &self.group, owners).filter(|_| !was_taken_over);
-        let is_late = partitions.iter().any(|partition| partition.history.start() > 0);
+        let skips_first_offsets = partitions.iter().any(|partition| partition.history.start() > 0);
         let was_checked =
             destination.must_start_empty && !sink.into_rows && sink.start != StartPolicy::Latest;
         match initial.map(|initial| initial.count) {
@@ -66,7 +66,7 @@ impl OtherWriters {
                 causes.add(Cause::EarlierRows, Scope::OtherRows, Evidence::Untraceable, rows_max, &message);
             }
             None if was_taken_over || sink.start_group.is_some() || !was_checked => {
-                let evidence = if is_late && (was_taken_over || sink.start_group.is_some()) {
+                let evidence = if skips_first_offsets && (was_taken_over || sink.start_group.is_some()) {
                     Evidence::Untraceable
                 } else {
                     Evidence::Possible

@@ -11,24 +11,17 @@ use super::storage::{EntryKind, Storage};
 use super::{TableModel, UnwrittenKind};
 use crate::plan::Table;
 use crate::verify::doubts::{Cause, Doubts, Evidence, Scope};
+use crate::verify::history::{HowWritten, WriteOrder};
 use crate::verify::report::RecordCounts;
 use crate::verify::sources::{LogGaps, SourcePartition};
 
-/// What the sink did with a record that it has not certainly left out.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct RecordFate {
-    /// The cause for which the record may not have been written.
-    pub(crate) uncertain: Option<Cause>,
-    /// The sink has read the record more than once.
-    pub(crate) was_read_again: bool,
-    /// The record was written at first, and rejected when it was read again.
-    pub(crate) was_rejected_later: bool,
-    /// The record was written after later records of its partition.
-    pub(crate) is_late: bool,
-    /// A late record may have overwritten those later records.
-    pub(crate) is_forced: bool,
-    /// The records that are missing before this one.
+/// A record that the sink has written or may have written, with the changes that the mappings make of it.
+pub(crate) struct ReplayedRecord<'r> {
+    pub(crate) record: Record<'r>,
+    pub(crate) how_written: HowWritten,
+    /// The records that Kafka has removed before this one.
     pub(crate) gaps: LogGaps,
+    pub(crate) found: RecordChanges,
 }
 
 /// A row that belongs to no key.
@@ -45,7 +38,8 @@ pub(super) struct AppendedRow {
 struct Origin {
     id: RecordId,
     timestamp: i64,
-    fate: RecordFate,
+    how_written: HowWritten,
+    gaps: LogGaps,
     has_unknown_fields: bool,
 }
 
@@ -54,22 +48,22 @@ pub(crate) fn apply_records<T: Table>(
     tables: &mut [&mut TableModel<T>],
     storage: &mut Storage,
     source: &SourcePartition,
-    records: Vec<((Record<'_>, RecordFate), RecordChanges)>,
+    records: Vec<ReplayedRecord<'_>>,
     counts: &mut RecordCounts,
 ) -> Result<(), Failure> {
-    let changes = records.iter().flat_map(|(_, found)| &found.changes);
+    let changes = records.iter().flat_map(|replayed| &replayed.found.changes);
     let keys = Vec::from_iter(changes.map(|change| tables[change.table].storage_key(&change.row)));
     storage.load(keys.iter().flatten())?;
 
     let mut keys = keys.into_iter();
     let mut appended = Vec::from_iter(tables.iter().map(|_| Vec::new()));
     let skips = tables.iter().any(|table| table.skips_bad_records);
-    for ((record, mut fate), found) in records {
+    for ReplayedRecord { record, mut how_written, gaps, found } in records {
         let keys = keys.by_ref().take(found.changes.len());
         let id = RecordId { source: source.index, offset: record.offset() };
 
         if source.history.is_of_predecessor {
-            note_rejection_before_takeover(tables, source.index, &record, &found, skips, &mut fate);
+            note_rejection_before_takeover(tables, source.index, &record, &found, skips, &mut how_written);
         }
         if skips && (found.rejection.is_some() || found.has_unknown_fields) {
             keys.for_each(drop);
@@ -82,7 +76,7 @@ pub(crate) fn apply_records<T: Table>(
         }
 
         if let Some(code) = found.rejection {
-            let cause = *fate.uncertain.get_or_insert(Cause::RejectedRecords);
+            let cause = *how_written.doubt.get_or_insert(Cause::RejectedRecords);
             let description = format!("{}@{} ({code})", source.place, record.offset());
             for (nth, table) in tables.iter_mut().enumerate() {
                 if found.is_incomplete || found.changes.iter().any(|change| change.table == nth) {
@@ -101,7 +95,8 @@ pub(crate) fn apply_records<T: Table>(
         let origin = Origin {
             id,
             timestamp: record.timestamp().unwrap_or(0),
-            fate,
+            how_written,
+            gaps,
             has_unknown_fields: found.has_unknown_fields,
         };
         let mut is_bad = false;
@@ -127,10 +122,10 @@ fn note_rejection_before_takeover<T: Table>(
     record: &Record<'_>,
     found: &RecordChanges,
     skips: bool,
-    fate: &mut RecordFate,
+    how_written: &mut HowWritten,
 ) {
     // The predecessor may have skipped a committed record too. If it has not, its row is reported as extra.
-    let is_committed = fate.uncertain.is_none();
+    let is_committed = how_written.doubt.is_none();
     if skips && is_committed {
         return;
     }
@@ -140,7 +135,7 @@ fn note_rejection_before_takeover<T: Table>(
     let Some(code) = found.rejection.or(lacks_column.then(|| Reason::UnknownField.code())) else { return };
 
     // A rejected record explains a limited number of rows, whether or not it is committed.
-    fate.uncertain = None;
+    how_written.doubt = None;
 
     let position = format!("{}@{}", record.topic_partition(), record.offset());
     for (nth, table) in tables.iter_mut().enumerate() {
@@ -213,9 +208,9 @@ impl<T: Table> TableModel<T> {
         origin: &Origin,
         appended: &mut Vec<AppendedRow>,
     ) -> Result<bool, Failure> {
-        let uncertain = origin.fate.uncertain;
+        let doubt = origin.how_written.doubt;
         self.seen.has_uncommitted_changes |=
-            uncertain == Some(Cause::Uncommitted) && change.action != ChangeAction::Insert;
+            doubt == Some(Cause::Uncommitted) && change.action != ChangeAction::Insert;
 
         if !matches!(change.action, ChangeAction::Delete | ChangeAction::Truncate | ChangeAction::Unknown) {
             for (column, cell) in change.row.cells().enumerate() {
@@ -227,7 +222,7 @@ impl<T: Table> TableModel<T> {
                 seen[column] = true;
             }
         }
-        if origin.fate.is_late && !self.claimed_indexes.is_empty() {
+        if origin.how_written.order != WriteOrder::InOrder && !self.claimed_indexes.is_empty() {
             self.note_untraced_conflicts(Evidence::Possible);
         }
 
@@ -235,7 +230,7 @@ impl<T: Table> TableModel<T> {
             return self.apply_to_key(storage, &change, key, origin);
         }
 
-        match (change.action, uncertain) {
+        match (change.action, doubt) {
             (ChangeAction::Insert | ChangeAction::InsertIgnore, _) => {
                 if !self.claim(storage, &change.row, origin.id.source)? {
                     return Ok(false);
@@ -243,7 +238,7 @@ impl<T: Table> TableModel<T> {
                 if self.key.iter().any(|column| self.rules.constant_defaults.contains(column)) {
                     self.note_untraced_conflicts(Evidence::Possible);
                 }
-                let doubts = uncertain.map_or(Doubts::NONE, Doubts::from);
+                let doubts = doubt.map_or(Doubts::NONE, Doubts::from);
                 appended.push(AppendedRow {
                     is_uncommitted_insert: doubts.has(Cause::Uncommitted)
                         && !self.ignores_repetition(&change),
@@ -278,7 +273,7 @@ impl<T: Table> TableModel<T> {
         origin: &Origin,
     ) -> Result<bool, Failure> {
         let mut state = self.state_before(storage.take(&key), change, origin);
-        let (fate, has_version) = (origin.fate, !self.destination.versions.is_empty());
+        let how_written = origin.how_written;
         let action = match change.action {
             ChangeAction::Update if self.skips_bad_records => ChangeAction::UpdateIfExists,
             action => action,
@@ -315,19 +310,21 @@ impl<T: Table> TableModel<T> {
             self.add_parents(&change.row, &mut state.parents);
         }
 
-        if fate.uncertain == Some(Cause::Uncommitted) {
+        if how_written.doubt == Some(Cause::Uncommitted) {
             let inserts = action == ChangeAction::Insert && has_effect && !self.destination.replaces;
             state.note_uncommitted(change, inserts && !self.skips_bad_records);
         } else {
             state.history.has_committed = true;
         }
-        state.forget(fate.uncertain.map_or(Doubts::NONE, Doubts::from));
-        state.forget(Doubts::when(fate.was_rejected_later && !creates, Cause::Reset));
+        state.forget(how_written.doubt.map_or(Doubts::NONE, Doubts::from));
+        state.forget(Doubts::when(how_written.was_rejected_later && !creates, Cause::Reset));
         // An update that found no row the first time may have found one when it was read again.
-        let is_late =
-            fate.is_late || (fate.was_read_again && action == ChangeAction::UpdateIfExists && !has_effect);
-        let is_order_relevant = fate.is_forced || has_version || creates || self.skips_bad_records;
-        state.lasting |= Doubts::when(is_late && is_order_relevant, Cause::LateRecords);
+        let is_out_of_order = how_written.order != WriteOrder::InOrder
+            || (how_written.was_read_again && action == ChangeAction::UpdateIfExists && !has_effect);
+        let has_version = !self.destination.versions.is_empty();
+        let is_order_relevant =
+            how_written.order == WriteOrder::Forced || has_version || creates || self.skips_bad_records;
+        state.lasting |= Doubts::when(is_out_of_order && is_order_relevant, Cause::LateRecords);
 
         if self.recent.is_some() {
             self.note_recent(&key, change);
@@ -367,7 +364,7 @@ impl<T: Table> TableModel<T> {
             }
         };
 
-        state.forget(origin.fate.gaps.after(since));
+        state.forget(origin.gaps.doubts_after(since));
         (state.record, state.timestamp, self.seen.has_keys) = (origin.id, origin.timestamp, true);
         state.history.changes = state.history.changes.saturating_add(1);
         state

@@ -9,7 +9,7 @@ use crate::plan::Table;
 use crate::verify::doubts::Evidence::{Certain, Possible, Untraceable};
 use crate::verify::doubts::{Cause, Causes, Doubts, Evidence, Scope, list};
 use crate::verify::history::length;
-use crate::verify::sources::{SourcePartition, Sources};
+use crate::verify::sources::{CleanupPolicy, SourcePartition, Sources};
 
 /// The causes that any expected row can carry, with the evidence that such a mark provides.
 const MARKS: [(Cause, Evidence); 14] = [
@@ -186,8 +186,9 @@ impl<T: Table> TableModel<T> {
 
     fn add_gaps(&self, causes: &mut Causes, partitions: &[&SourcePartition]) {
         let with = |cause| {
-            let has =
-                move |partition: &&&SourcePartition| partition.gaps.after(self.seen.truncated_at).has(cause);
+            let has = move |partition: &&&SourcePartition| {
+                partition.gaps.doubts_after(self.seen.truncated_at).has(cause)
+            };
             partitions.iter().filter(has)
         };
 
@@ -196,7 +197,7 @@ impl<T: Table> TableModel<T> {
             format!("{} offsets {} to {last}", partition.place, partition.history.start())
         }));
         if let Some(ranges) = list(&ranges) {
-            let rows = self.rows_of(with(Cause::Retention).map(|partition| partition.expired).sum());
+            let rows = self.rows_of(with(Cause::Retention).map(|partition| partition.expired_offsets).sum());
             let message = format!("retention has removed {ranges}, so what they wrote could not be checked");
             causes.add(Cause::Retention, Scope::OtherRows, Untraceable, rows, &message);
         }
@@ -212,21 +213,27 @@ impl<T: Table> TableModel<T> {
             let evidence = if has_every_key && !has_unwritten_column { Certain } else { Untraceable };
 
             let topic = &partition.place.topic;
-            let message = match partition.is_policy_unknown {
+            let message = match partition.cleanup_policy == Some(CleanupPolicy::Unreadable) {
                 false => format!("compaction may have removed records of {topic} that the sink has written"),
                 true => format!(
                     "some offsets of {topic} have no record, because of transactions or compaction. Allow \
                      DescribeConfigs on the topic, so that verify can read its cleanup.policy"
                 ),
             };
-            causes.add(Cause::Compaction, scope, evidence, self.rows_of(partition.compacted), &message);
+            causes.add(
+                Cause::Compaction,
+                scope,
+                evidence,
+                self.rows_of(partition.compacted_offsets),
+                &message,
+            );
         }
     }
 
     fn add_history(&self, causes: &mut Causes, partition: &SourcePartition) {
         let (history, place) = (&partition.history, &partition.place);
-        if let Some(mismatch) = &partition.mismatch {
-            let message = format!("records of {} could not be read again, because {mismatch}", place.topic);
+        if let Some(reason) = &partition.unreadable_because {
+            let message = format!("records of {} could not be read again, because {reason}", place.topic);
             causes.add(Cause::OtherLog, Scope::AnyKey, Untraceable, None, &message);
         }
         if history.replaced > 0 {
@@ -258,7 +265,7 @@ impl<T: Table> TableModel<T> {
         // The keys of late records are not known if Kafka has removed them, or if their letters were deleted.
         let has_unknown_late_records = history.replays.iter().any(|replay| {
             (replay.is_forced || !self.destination.versions.is_empty())
-                && (partition.gaps.after(Some(replay.range.from - 1)) != Doubts::NONE
+                && (partition.gaps.doubts_after(Some(replay.range.from - 1)) != Doubts::NONE
                     || !history.deleted_letters.is_empty())
         });
         if !self.key.is_empty() && (has_unknown_late_records || history.has_abandoned_pass()) {

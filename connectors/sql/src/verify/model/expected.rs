@@ -120,7 +120,8 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
         let moves_keys = model.destination.topics.len() > 1
             || model.seen.has_unrelated_keys
             || model.seen.key_moved_at > settled_at;
-        let incomplete = partitions.iter().map(|one| (one.index, one.gaps.after(model.seen.truncated_at)));
+        let incomplete =
+            partitions.iter().map(|one| (one.index, one.gaps.doubts_after(model.seen.truncated_at)));
 
         Ok(Self {
             tables,
@@ -184,7 +185,8 @@ impl<'e, T: Table> ExpectedRows<'e, T> {
 
     /// Returns the doubts about records that are gone, and may have been written after the last known one.
     fn later_gaps(&self, state: &KeyState) -> Doubts {
-        let mut doubts = self.sources.partitions[state.record.source].gaps.after(Some(state.record.offset));
+        let mut doubts =
+            self.sources.partitions[state.record.source].gaps.doubts_after(Some(state.record.offset));
         if self.model.destination.follows_kafka_key {
             doubts = doubts.without(Cause::Compaction);
         }

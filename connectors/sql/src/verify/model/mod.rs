@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use oncesink_engine::config::{OnBadRecord, SinkSection};
 use oncesink_mapping::internal::{DestinationTable, EncodedRow};
 
-pub(super) use self::apply::{RecordFate, apply_records};
+pub(super) use self::apply::{ReplayedRecord, apply_records};
 pub(super) use self::cascades::{cascading_keys, link_cascades};
 pub(super) use self::expected::{ExpectedRow, ExpectedRows, RowDoubts, RowNotes};
 pub(super) use self::key_state::{RecordId, decimal};

@@ -2,6 +2,7 @@
 //!
 //! Invariant: each confirmed correction is committed at most once, even if its difference remains.
 
+mod correction;
 mod options;
 mod plan;
 mod restraint;
@@ -15,9 +16,10 @@ use std::path::Path;
 use oncesink_engine::store::Store;
 use oncesink_engine::{Class, Failure};
 
+use self::correction::TablePlan;
+pub(super) use self::correction::{CORRECTIONS_MAX, LOOKALIKES_MAX, RepairPlan};
 pub use self::options::{OffsetRange, RepairOptions};
-use self::plan::{Action, TablePlan};
-pub(super) use self::plan::{COPIES_MAX, CORRECTIONS_MAX, RepairPlan, TablePlanner};
+pub(super) use self::plan::TablePlanner;
 pub(super) use self::restraint::Restraint;
 use self::scripts::{ReverseScript, save_repair};
 use self::statements::{StatementBuilder, is_unaddressable};
@@ -112,9 +114,9 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
                 let Some(mut statement) = builder.statement(correction, None) else { continue };
                 let place = &self.sources.partitions[correction.record.source].place;
                 statement.forward.insert_str(0, &format!("-- {place}@{}\n", correction.record.offset));
-                match correction.action {
-                    Action::Delete => deletes.push(statement),
-                    Action::Update | Action::Insert => writes.push(statement),
+                match correction.action.is_delete() {
+                    true => deletes.push(statement),
+                    false => writes.push(statement),
                 }
             }
         }
@@ -184,9 +186,8 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         plan: &TablePlan,
         progress: &mut RepairProgress<'_>,
     ) -> Result<(), Failure> {
-        let scans = plan
-            .corrections
-            .partition_point(|one| is_unaddressable(&plan.layout) && one.action != Action::Insert);
+        let scans =
+            plan.corrections.partition_point(|one| is_unaddressable(&plan.layout) && !one.action.is_insert());
         let (scanning, others) = plan.corrections.split_at(scans);
         let mut batches =
             Vec::from_iter(scanning.chunks(TRANSACTION_SCANS).chain(others.chunks(TRANSACTION_ROWS)).rev());

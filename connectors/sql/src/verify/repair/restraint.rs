@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use oncesink_engine::command_hints::command;
 
+use super::correction::CORRECTIONS_MAX;
 use super::options::RepairOptions;
-use super::plan::CORRECTIONS_MAX;
 use crate::plan::Table;
 use crate::verify::doubts::list;
 use crate::verify::model::TableModel;
@@ -13,7 +13,7 @@ use crate::verify::report::VerificationGap;
 use crate::verify::sources::SourcePartition;
 use oncesink_mapping::internal::replica::TableObject;
 
-/// Why a single row is left.
+/// Why a repair leaves a single row as it is. [`Self::describe`] has the meaning of each reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Restraint {
     NoRecord,

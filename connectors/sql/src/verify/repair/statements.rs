@@ -5,13 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use super::plan::{Action, Correction};
+use super::correction::{Action, Correction, DeleteReason};
 use super::restraint::trigger_warning;
 use crate::plan::capability::Class;
 use crate::plan::{AcceptedValueKind, Table};
 use crate::verify::VerifiableDatabase;
+use crate::verify::layout::{ComparisonLayout, Identity};
 use crate::verify::model::TableModel;
-use crate::verify::query::{ComparisonLayout, Identity};
 
 /// Values in the order of the layout.
 type Row = [Option<Vec<u8>>];
@@ -46,32 +46,31 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
         correction: &Correction,
         overwritten: Option<&BTreeSet<usize>>,
     ) -> Option<ReversibleStatement> {
-        let Correction { expected, found, .. } = correction;
+        let Correction { expected, stored, .. } = correction;
         let table = self.model.table().sql();
         let all = Vec::from_iter(0..self.layout.width());
 
-        match (correction.action, overwritten) {
-            (Action::Insert | Action::Delete, Some(_)) => None,
-            (Action::Insert, None) => {
-                let known = &correction.predictable;
-                let inserted = self.repaired_row(expected, known, known, &correction.copies);
+        match (&correction.action, overwritten) {
+            (Action::Insert { .. } | Action::Delete(_), Some(_)) => None,
+            (Action::Insert { written, known, lookalikes }, None) => {
+                let inserted = self.repaired_row(expected, known, known, lookalikes);
                 Some(ReversibleStatement {
-                    forward: self.insert(expected, &correction.written),
+                    forward: self.insert(expected, written),
                     reverse: format!("DELETE FROM {table} WHERE {inserted}"),
                 })
             }
-            (Action::Delete, None) => Some(ReversibleStatement {
+            (Action::Delete(_), None) => Some(ReversibleStatement {
                 forward: format!("DELETE FROM {table} WHERE {}", self.row_to_change(correction, &all)),
-                reverse: self.insert(found, &all),
+                reverse: self.insert(stored, &all),
             }),
-            (Action::Update, _) => {
-                let mut written = correction.written.clone();
+            (Action::Update { written }, _) => {
+                let mut written = written.clone();
                 written.retain(|nth| overwritten.is_none_or(|columns| !columns.contains(&self.index(*nth))));
-                let mut updated = found.clone();
+                let mut updated = stored.clone();
                 written.iter().for_each(|nth| updated[*nth].clone_from(&expected[*nth]));
                 (!written.is_empty()).then(|| ReversibleStatement {
                     forward: self.update(&updated, &written, &self.row_to_change(correction, &written)),
-                    reverse: self.update(found, &written, &self.repaired_row(&updated, &all, &written, &[])),
+                    reverse: self.update(stored, &written, &self.repaired_row(&updated, &all, &written, &[])),
                 })
             }
         }
@@ -118,7 +117,7 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
 
     /// Returns the end of a statement that selects the stored row of a correction.
     fn row_to_change(&self, correction: &Correction, unchanged: &[usize]) -> String {
-        let row = &correction.found;
+        let row = &correction.stored;
         if !self.is_saved || self.layout.address.is_empty() {
             let limit = if is_unaddressable(self.layout) { " LIMIT 1" } else { "" };
             return self.stored_row(row, unchanged) + limit;
@@ -127,22 +126,23 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
         let address = self.layout.address.join(", ");
         let values = self.by_values(row, &Vec::from_iter(0..self.layout.width()));
         let selection = format!("({address}) IN (SELECT {address} FROM {table} WHERE {values} LIMIT 1)");
-        if !correction.is_duplicate || self.layout.identity_columns == 0 {
+        let is_duplicate = matches!(correction.action, Action::Delete(DeleteReason::Duplicate));
+        if !is_duplicate || self.layout.identity_width == 0 {
             return selection;
         }
         // The last copy must remain if somebody has removed the duplicate in the meantime.
-        let identity = self.by_values(row, &Vec::from_iter(0..self.layout.identity_columns));
+        let identity = self.by_values(row, &Vec::from_iter(0..self.layout.identity_width));
         format!("{selection} AND (SELECT count(*) FROM {table} WHERE {identity}) > 1")
     }
 
-    /// Returns the end of a statement that selects a row which the repair has written. `copies` are the rows
+    /// Returns the end of a statement that selects a row which the repair has written. `lookalikes` are the rows
     /// that had the same known values before.
     fn repaired_row(
         &self,
         row: &Row,
         known: &[usize],
         written: &[usize],
-        copies: &[Vec<Option<Vec<u8>>>],
+        lookalikes: &[Vec<Option<Vec<u8>>>],
     ) -> String {
         // A trigger may have stored other values than those that were written.
         if let Some(condition) = self.by_key(row, known, if self.has_triggers { &[] } else { written }) {
@@ -150,19 +150,21 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
         }
 
         let mut selection = self.by_values(row, known);
-        if !copies.is_empty() {
+        if !lookalikes.is_empty() {
             let all = Vec::from_iter(0..self.layout.width());
-            let is_copy = copies
+            let is_lookalike = lookalikes
                 .iter()
-                .map(|copy| self.by_key(copy, &all, &[]).unwrap_or_else(|| self.by_values(copy, &all)));
-            selection +=
-                &format!(" ORDER BY CASE WHEN {} THEN 1 ELSE 0 END", Vec::from_iter(is_copy).join(" OR "));
+                .map(|other| self.by_key(other, &all, &[]).unwrap_or_else(|| self.by_values(other, &all)));
+            selection += &format!(
+                " ORDER BY CASE WHEN {} THEN 1 ELSE 0 END",
+                Vec::from_iter(is_lookalike).join(" OR ")
+            );
         }
 
         if D::ROW_ADDRESS.is_empty() {
             return format!("{selection} LIMIT 1");
         }
-        let address = match self.layout.unique.as_slice() {
+        let address = match self.layout.unique_key.as_slice() {
             [] => D::ROW_ADDRESS.join(", "),
             unique => Vec::from_iter(unique.iter().map(|column| self.name(*column))).join(", "),
         };
@@ -174,16 +176,16 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
 
     /// Returns the condition for a row's unique key and some of its values, or `None` if the key is not known.
     fn by_key(&self, row: &Row, known: &[usize], checked: &[usize]) -> Option<String> {
-        let is_key = |nth: &&usize| self.layout.unique.contains(&self.index(**nth));
+        let is_key = |nth: &&usize| self.layout.unique_key.contains(&self.index(**nth));
         let key = Vec::from_iter(known.iter().filter(is_key).map(|nth| self.equals(row, *nth)));
         let values = checked.iter().filter(|nth| !is_key(nth)).map(|nth| self.has_value(row, *nth));
-        (!key.is_empty() && key.len() == self.layout.unique.len())
+        (!key.is_empty() && key.len() == self.layout.unique_key.len())
             .then(|| all_of(key.into_iter().chain(values)))
     }
 
     fn by_values(&self, row: &Row, known: &[usize]) -> String {
-        let has_index = matches!(self.layout.identity, Identity::Key | Identity::Unique);
-        let indexed = known.iter().filter(|nth| has_index && **nth < self.layout.identity_columns);
+        let has_index = matches!(self.layout.identity, Identity::Key | Identity::UniqueIndex);
+        let indexed = known.iter().filter(|nth| has_index && **nth < self.layout.identity_width);
         all_of(
             indexed
                 .map(|nth| self.equals(row, *nth))
@@ -231,5 +233,5 @@ fn all_of(conditions: impl Iterator<Item = String>) -> String {
 
 /// Returns whether a stored row can be found only by its values, which may need a scan of the table.
 pub(super) fn is_unaddressable(layout: &ComparisonLayout) -> bool {
-    layout.unique.is_empty() && layout.address.is_empty()
+    layout.unique_key.is_empty() && layout.address.is_empty()
 }

@@ -12,13 +12,13 @@ use oncesink_engine::store::Store;
 use oncesink_engine::{Class, CommitFailure, Failure, Statements};
 
 use super::RepairProgress;
-use super::plan::{Action, Correction, TablePlan};
+use super::correction::{Correction, TablePlan};
 use super::statements::StatementBuilder;
 use crate::offsets::{EventQuery, Session, SqlStore, write_event_with_rows};
 use crate::plan::Table;
 use crate::verify::VerifiableDatabase;
+use crate::verify::layout::Identity;
 use crate::verify::model::cascading_keys;
-use crate::verify::query::Identity;
 use crate::verify::run::Verification;
 use crate::verify::scratch::{ScratchTable, read_notes};
 use crate::verify::values::number;
@@ -191,8 +191,7 @@ pub(super) async fn referenced<D: VerifiableDatabase>(
 ) -> Result<BTreeSet<usize>, Failure> {
     let table = builder.model.table();
     let mut referenced = BTreeSet::new();
-    let deletes =
-        corrections.iter().enumerate().filter(|(_, correction)| correction.action == Action::Delete);
+    let deletes = corrections.iter().enumerate().filter(|(_, correction)| correction.action.is_delete());
 
     for key in cascading_keys::<D::Store>(tx, &table.display()).await? {
         let ours = Vec::from_iter(key.columns.keys().map(|name| table.quoted(name))).join(", ");
@@ -202,7 +201,7 @@ pub(super) async fn referenced<D: VerifiableDatabase>(
             format!(
                 "SELECT {nth} FROM {} WHERE {} AND {has_children}",
                 table.sql(),
-                builder.stored_row(&one.found, &[])
+                builder.stored_row(&one.stored, &[])
             )
         };
         for script in scripts(deletes.clone().map(query)) {
