@@ -17,6 +17,7 @@ mod arguments;
 mod ca_bundle;
 mod demo;
 mod diagnosis;
+mod dispatch;
 #[cfg(test)]
 mod documented;
 mod json_file;
@@ -37,20 +38,16 @@ mod start_positions;
 mod systemd;
 mod terminal;
 
-use std::path::Path;
 use std::process::ExitCode;
 
 use clap::Parser;
 use oncesink::Sink;
-use oncesink::config::{Config, Environment, LibrdkafkaValidator, SupportedKindsAndProperties};
+use oncesink::config::Environment;
 use oncesink::entries::EntryStore;
 use oncesink::handler::{Consumer, ConsumerError, HandlerDatabase};
 use oncesink::internal::HandlerSink;
-use oncesink::internal::config::{ConfigFiles, ResolvedConfig};
 
-use crate::arguments::{CliArguments, CliCommand};
-use crate::commands::CommandContext;
-use crate::exit::CliError;
+use crate::arguments::CliArguments;
 use crate::output::ResultPrinter;
 use crate::registry::{ConnectorRegistry, RegistryEntry};
 
@@ -138,164 +135,10 @@ impl Command {
         // clap exits here with code 2 for an invalid command line, and with code 0 for --help and --version.
         let arguments = CliArguments::parse();
         let output = ResultPrinter { json: arguments.json };
-        match self.execute(arguments) {
+        match dispatch::run(self, &arguments) {
             Ok(exit) => exit,
             Err(failed) => output.fail(&failed),
         }
         .into()
-    }
-
-    fn execute(self, arguments: CliArguments) -> Result<Exit, CliError> {
-        signals::emulate_default_actions()?;
-
-        let CliArguments { config: path, json, command } = arguments;
-        if let CliCommand::Completions { shell } = command {
-            return commands::completions::run(shell, ResultPrinter { json });
-        }
-        if let CliCommand::Config { schema: true, .. } = command {
-            return commands::config::schema(ResultPrinter { json });
-        }
-        if let CliCommand::Demo(demo) = &command {
-            return demo::run(demo, ResultPrinter { json });
-        }
-
-        // `run` and `monitor` have no output but their log, so --json applies to the log. For the other
-        // commands, it applies only to the result.
-        logging::start(json && matches!(command, CliCommand::Run { .. } | CliCommand::Monitor(_)))?;
-        open_files::raise_limit();
-        let kinds = self.registry.kinds();
-        let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
-        if let Some(program) = std::env::args_os().next() {
-            oncesink::internal::command_hints::name_program(program.as_ref());
-        }
-        oncesink::internal::command_hints::name_config(&path);
-        let environment = self.environment.unwrap_or_else(Environment::process);
-
-        // These commands need no configuration file, or read it in their own way.
-        match &command {
-            CliCommand::Import(import) => {
-                return commands::import::run(import, &path, &self.registry, ResultPrinter { json });
-            }
-            CliCommand::Monitor(monitor) => {
-                let configured =
-                    commands::monitor::configure(monitor, &path, environment, &known, &self.registry)?;
-                return commands::monitor::run(monitor, configured, self.registry, ResultPrinter { json });
-            }
-            CliCommand::Init(init) => {
-                return commands::init::run(init, &path, &known, &self.registry, ResultPrinter { json });
-            }
-            CliCommand::Test(test) => {
-                return commands::test::run(
-                    test,
-                    &path,
-                    &environment,
-                    &known,
-                    &self.registry,
-                    ResultPrinter { json },
-                );
-            }
-            CliCommand::Status(status) if status.url.is_some() => {
-                return commands::status::run_remote(status, ResultPrinter { json });
-            }
-            _ => {}
-        }
-
-        // The configuration file is read only once, because it may be a pipe.
-        let files = read_config(self.config_text, &path, &command)?;
-        let config = Config::parse_files(&files, &environment, &known, !command.needs_connector())?;
-        self.registry.check(&config)?;
-        oncesink::internal::command_hints::name_implied_sinks(
-            partition_selector::implied_sinks(&config),
-            config.sinks.len() == 1,
-        );
-        if let CliCommand::Config { .. } = command {
-            return print_config(
-                &self.registry,
-                &config,
-                &files,
-                &environment,
-                &known,
-                ResultPrinter { json },
-            );
-        }
-
-        // `run --until-end` may run next to a regular sink that already listens on the default port.
-        let any_port = matches!(command, CliCommand::Run { until_end: true })
-            && ResolvedConfig::parse_files(&files, &environment, &known)?.is_default(&["http", "listen"]);
-        let context = CommandContext { config, registry: self.registry, output: ResultPrinter { json } };
-        let runtime = tokio::runtime::Builder::new_multi_thread()
-            .enable_all()
-            .build()
-            .map_err(|error| CliError::preflight(format!("cannot start threads: {error}")))?;
-        runtime.block_on(dispatch(context, command, any_port))
-    }
-}
-
-/// Reads the configuration, unless the program has one in its code.
-fn read_config(
-    in_code: Option<Result<String, ConsumerError>>,
-    path: &Path,
-    command: &CliCommand,
-) -> Result<ConfigFiles, CliError> {
-    if let Some(text) = in_code {
-        if path != Path::new(oncesink::internal::command_hints::DEFAULT_CONFIG) {
-            return Err(CliError::configuration("this program is configured in its code; remove --config"));
-        }
-        let text = text.map_err(|error| CliError::configuration(error.to_string()))?;
-        return Ok(ConfigFiles::of_text(&text, "consumer"));
-    }
-
-    ConfigFiles::read(path).map_err(CliError::from).map_err(|mut failed| {
-        if matches!(command, CliCommand::Status(_)) {
-            failed.message += ". Without a configuration file, use \"oncesink status --url\" or \
-                               \"oncesink monitor\"";
-        }
-        failed
-    })
-}
-
-/// Prints the resolved configuration, with the remarks of each connector about its URL.
-fn print_config(
-    registry: &ConnectorRegistry,
-    config: &Config,
-    files: &ConfigFiles,
-    environment: &Environment,
-    known: &SupportedKindsAndProperties<'_>,
-    output: ResultPrinter,
-) -> Result<Exit, CliError> {
-    let mut resolved = ResolvedConfig::parse_files(files, environment, known)?;
-    for sink in &config.sinks {
-        if let Some(remark) = registry.connector(sink)?.left_open(sink, environment) {
-            let [top, database] = sink.keys_in_file();
-            resolved.remark(&[top, &sink.name, database, "url"], &remark);
-        }
-    }
-    commands::config::run(&resolved, output)
-}
-
-async fn dispatch(context: CommandContext, command: CliCommand, any_port: bool) -> Result<Exit, CliError> {
-    match command {
-        // `execute` handles these two commands before it reads the configuration.
-        CliCommand::Completions { shell } => commands::completions::run(shell, context.output),
-        CliCommand::Demo(demo) => demo::run(&demo, context.output),
-        CliCommand::Run { until_end } => commands::run::run(context, until_end, any_port).await,
-        CliCommand::Check { promote } => commands::check::run(&context, &promote).await,
-        // `execute` prints the configuration before it creates any client.
-        CliCommand::Config { .. } => Ok(Exit::Done),
-        CliCommand::Migrate(migrate) => commands::migrate::run(&context, &migrate).await,
-        CliCommand::Preview(preview) => commands::preview::run(&context, &preview).await,
-        // `execute` handles these commands, because each reads the configuration in its own way.
-        CliCommand::Import(_) | CliCommand::Init(_) | CliCommand::Monitor(_) | CliCommand::Test(_) => {
-            Ok(Exit::Done)
-        }
-        CliCommand::Status(status) => commands::status::run(&context, &status).await,
-        CliCommand::Events(events) => commands::events::run(&context, &events).await,
-        CliCommand::Pause(pause) => commands::pause::run(&context, &pause).await,
-        CliCommand::Verify(verify) => commands::verify::run(&context, &verify).await,
-        CliCommand::DeadLetters(command) => commands::dead_letters::run(&context, &command).await,
-        CliCommand::Dedupe(command) => commands::dedupe::run(&context, &command).await,
-        CliCommand::Skip(skip) => commands::skip::run(&context, &skip).await,
-        CliCommand::Resume(resume) => commands::resume::run(&context, &resume).await,
-        CliCommand::Reset(reset) => commands::reset::run(&context, &reset).await,
     }
 }

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use clap::Parser;
 use oncesink::config::{Config, Environment, LibrdkafkaValidator, SinkSection, SupportedKindsAndProperties};
 use oncesink::kafka::MockCluster;
 use oncesink::plan::ConfiguredTableMappings;
@@ -17,7 +16,6 @@ use oncesink::{
 use oncesink_test_support::sqlite::File;
 
 use super::*;
-use crate::arguments::CliArguments;
 use crate::exit::Exit;
 
 /// A custom store that uses SQLite for its data. Each type `T` has its own `OperableStore` implementation.
@@ -121,13 +119,7 @@ impl CommandFixture {
         let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
         let config = Config::parse(&text, "oncesink.toml", &Environment::default(), &known)?;
         registry.check(&config)?;
-        let words = CliArguments::try_parse_from(format!("oncesink {line}").split(' ')).unwrap();
-        crate::dispatch(
-            CommandContext { config, registry, output: ResultPrinter { json: false } },
-            words.command,
-            false,
-        )
-        .await
+        tests::run_line(config, registry, line).await
     }
 }
 

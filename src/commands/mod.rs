@@ -168,7 +168,33 @@ mod sqlite_tests;
 
 #[cfg(test)]
 mod tests {
+    use clap::Parser;
+
     use super::*;
+    use crate::Exit;
+    use crate::arguments::{CliArguments, CliCommand};
+
+    /// Runs a command line without the log and the other settings of the process that `dispatch` changes.
+    pub(super) async fn run_line(
+        config: Config,
+        registry: ConnectorRegistry,
+        line: &str,
+    ) -> Result<Exit, CliError> {
+        let context = CommandContext { config, registry, output: ResultPrinter { json: false } };
+        let arguments = CliArguments::try_parse_from(format!("oncesink {line}").split(' ')).unwrap();
+
+        match &arguments.command {
+            CliCommand::Check { promote } => check::run(&context, promote).await,
+            CliCommand::Events(args) => events::run(&context, args).await,
+            CliCommand::Migrate(args) => migrate::run(&context, args).await,
+            CliCommand::Pause(args) => pause::run(&context, args).await,
+            CliCommand::Reset(args) => reset::run(&context, args).await,
+            CliCommand::Resume(args) => resume::run(&context, args).await,
+            CliCommand::Skip(args) => skip::run(&context, args).await,
+            CliCommand::Status(args) => status::run(&context, args).await,
+            other => panic!("the unit tests cannot run {other:?}"),
+        }
+    }
 
     #[test]
     fn no_command_imports_another() {
@@ -192,7 +218,7 @@ mod tests {
     fn a_partition_must_be_named_where_one_is_needed() {
         let words = |text: &str| place(&[text.to_owned()]).unwrap();
         assert_eq!(partition(&words("orders/3")).unwrap(), TopicPartition::new("orders", 3));
-        assert_eq!(partition(&words("orders")).unwrap_err().exit, crate::Exit::Configuration);
-        assert_eq!(place(&["a/b/c".to_owned()]).unwrap_err().exit, crate::Exit::Configuration);
+        assert_eq!(partition(&words("orders")).unwrap_err().exit, Exit::Configuration);
+        assert_eq!(place(&["a/b/c".to_owned()]).unwrap_err().exit, Exit::Configuration);
     }
 }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use clap::Parser;
 use oncesink::config::{Config, Environment, LibrdkafkaValidator, SupportedKindsAndProperties};
 use oncesink::kafka::MockCluster;
 use oncesink::position::StartPolicy;
@@ -12,7 +11,6 @@ use oncesink::{Batch, Sink, SinkError, TopicPartition, Written, sqlx};
 use oncesink_test_support::sqlite::File;
 
 use super::*;
-use crate::arguments::CliArguments;
 use crate::exit::Exit;
 
 /// A sink that only checks that its table exists.
@@ -74,13 +72,7 @@ impl CommandFixture {
         let known = SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds: &kinds };
         let config = Config::parse(&text, "oncesink.toml", &Environment::default(), &known)?;
         registry.check(&config)?;
-        let words = CliArguments::try_parse_from(format!("oncesink {line}").split(' ')).unwrap();
-        crate::dispatch(
-            CommandContext { config, registry, output: ResultPrinter { json: false } },
-            words.command,
-            false,
-        )
-        .await
+        tests::run_line(config, registry, line).await
     }
 
     fn store(&self) -> Sqlite {
