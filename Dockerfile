@@ -4,9 +4,11 @@ WORKDIR /src
 COPY . .
 # For sources without their repository.
 ARG ONCESINK_COMMIT
-RUN scripts/package
+# The published packages use the profile dist, which optimizes the whole program and takes much longer to build.
+ARG PROFILE=release
+RUN scripts/package --profile "$PROFILE"
 
-# The archive and the wheel, without Rust on the host: docker build --target packages --output target/packages .
+# The archive and the wheel, without Rust on the host: docker build --build-arg PROFILE=dist --target packages --output target/packages .
 FROM scratch AS packages
 COPY --from=build /src/target/packages/oncesink-* /src/target/packages/SHA256SUMS /
 

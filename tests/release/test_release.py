@@ -74,6 +74,14 @@ class Release(unittest.TestCase):
         self.write("CHANGELOG.md", CHANGELOG.replace("1.2.3", "Unreleased"))
         self.assertIn("'## 1.2.3'", self.release("check", "v1.2.3", status=2))
 
+    def test_the_packages_and_the_image_are_built_with_the_profile_dist(self):
+        self.write("bin/tar", '#!/usr/bin/env bash\nmkdir "$4/bin" && cp bin/docker "$4/bin/oncesink"\n')
+        self.release("build")
+        builds = [call for call in self.lines("calls") if call.startswith("docker build ")]
+        self.assertEqual(["--build-arg PROFILE=dist" in call for call in builds], [True, True])
+        dockerfile = (ROOT / "Dockerfile").read_text()
+        self.assertIn('ARG PROFILE=release\nRUN scripts/package --profile "$PROFILE"', dockerfile)
+
     def test_the_release_has_every_package_and_one_list_of_checksums(self):
         self.release("github")
         [call] = self.lines("calls")
