@@ -14,7 +14,8 @@ const DOWN: &str = "Sinks down";
 const STOPPED: &str = "Stopped partitions";
 const STALLS: &str = "Stalls";
 const LAG: &str = "Longest lag";
-const TABLE: &str = "Sinks and partitions with problems";
+const DEAD_LETTERS: &str = "Dead letters in this time range";
+pub(super) const TABLE: &str = "Sinks and partitions with problems";
 
 const ALWAYS_0: &str = "0+0x20";
 const ALWAYS_1: &str = "1+0x20";
@@ -41,15 +42,23 @@ fn panel(title: &str) -> Value {
     panels.iter().find(|panel| panel["title"] == title).expect("a panel").clone()
 }
 
+/// Returns the titles of the numbers at the top.
+pub(super) fn titles_of_numbers() -> Vec<String> {
+    let dashboard = dashboard();
+    let numbers = dashboard["panels"].as_array().unwrap().iter().filter(|panel| panel["type"] == "stat");
+    numbers.map(|panel| panel["title"].as_str().unwrap().to_owned()).collect()
+}
+
 /// Returns the query of a panel, with the choice "All" for every variable.
-fn query(title: &str) -> String {
+pub(super) fn query(title: &str) -> String {
     let panel = panel(title);
     let query = panel["targets"][0]["expr"].as_str().unwrap();
+    let query = query.replace("$__range", "1h");
     query.replace("$cluster", ".*").replace("$namespace", ".*").replace("$group", ".*")
 }
 
 /// Returns the colour of a number at the top. A missing number has the colour of the mapping for null.
-fn colour_of_number(title: &str, number: Option<f64>) -> Value {
+pub(super) fn colour_of_number(title: &str, number: Option<f64>) -> Value {
     let panel = panel(title);
     let defaults = &panel["fieldConfig"]["defaults"];
     let Some(number) = number else {
@@ -147,10 +156,7 @@ impl Scenario {
 
 #[test]
 fn the_only_green_number_is_that_of_all_sinks_working() {
-    let dashboard = dashboard();
-    let numbers = dashboard["panels"].as_array().unwrap().iter().filter(|panel| panel["type"] == "stat");
-
-    for title in numbers.map(|panel| panel["title"].as_str().unwrap()) {
+    for title in &titles_of_numbers() {
         assert_eq!(colour_of_number(title, None), "orange", "{title}");
         assert_ne!(colour_of_number(title, Some(0.0)), "green", "{title}");
         assert_eq!(colour_of_number(title, Some(1.0)) == "green", title == WORKING, "{title}");
@@ -249,7 +255,7 @@ async fn the_monitor_alone_names_a_group_without_a_process() {
 async fn without_any_series_every_number_is_unknown() {
     let mut scenario = Scenario::default();
 
-    for title in [WORKING, DOWN, STOPPED, STALLS, LAG] {
+    for title in [WORKING, DOWN, STOPPED, STALLS, LAG, DEAD_LETTERS] {
         scenario.number(0..=0, title, None, "orange");
     }
     scenario.check().await;

@@ -23,6 +23,23 @@ async fn wait_for_alert(prometheus: &Prometheus, name: &str) {
     wait_for_data(prometheus, &format!("ALERTS{{alertname='Oncesink{name}'}}")).await;
 }
 
+/// Returns the titles of the panels that show a warning colour. In the table, every row has one.
+async fn panels_with_warnings(prometheus: &Prometheus) -> Vec<String> {
+    let mut titles = Vec::new();
+    for title in dashboard::titles_of_numbers() {
+        let number = prometheus.query(&dashboard::query(&title)).await.first().copied();
+        let colour = dashboard::colour_of_number(&title, number);
+        if colour != "text" && colour != "green" {
+            titles.push(title);
+        }
+    }
+
+    if !prometheus.query(&dashboard::query(dashboard::TABLE)).await.is_empty() {
+        titles.push(dashboard::TABLE.to_owned());
+    }
+    titles
+}
+
 #[test]
 fn every_grouping_and_every_join_keeps_the_cluster_and_the_namespace() {
     let label_list = Regex::new(r"\b(?:by|on) ?\(([^)]*)").unwrap();
@@ -117,6 +134,37 @@ async fn the_dashboard_has_data_for_a_healthy_sink() {
         wait_for_data(&prometheus, name.as_str()).await;
     }
     wait_for_data(&prometheus, "absent(ALERTS)").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_sink_with_the_default_settings_has_no_warning_colour_until_it_stops() {
+    let mut pipeline = TestPipeline::new("no_warning", 1).await;
+    let sink = pipeline.run();
+    let monitor = pipeline.command(&["monitor", "--interval", "1"]).start();
+    let of_sink = Http::of(&sink).await;
+    let servers = [
+        Prometheus::start(&of_sink, &path(RULES)).await,
+        Prometheus::scraping(&[&of_sink, &Http::of(&monitor).await], &path(RULES)).await,
+    ];
+    wait_for_data(&servers[1], "oncesink_group_members == 1").await;
+
+    // The topic has never had a record.
+    for prometheus in &servers {
+        eventually_within(TIMEOUT, async || panels_with_warnings(prometheus).await, Vec::is_empty).await;
+    }
+
+    pipeline.produce(10).await;
+    for prometheus in &servers {
+        wait_for_data(prometheus, "sum(oncesink_records_written_total) == 10").await;
+        eventually_within(TIMEOUT, async || panels_with_warnings(prometheus).await, Vec::is_empty).await;
+    }
+
+    send_bad_record(&pipeline).await;
+    for prometheus in &servers {
+        let has_table = |titles: &Vec<String>| titles.iter().any(|title| title == dashboard::TABLE);
+        eventually_within(TIMEOUT, async || panels_with_warnings(prometheus).await, has_table).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
