@@ -185,8 +185,8 @@ fn supported(kinds: &[SinkKind]) -> SupportedKindsAndProperties<'_> {
     SupportedKindsAndProperties { kafka: &LibrdkafkaValidator, kinds }
 }
 
-/// Runs a command on a new runtime. Its type is erased, because an optimized build would otherwise copy its code
-/// into each codegen unit in which tokio polls or drops it.
+/// Runs a command on a new runtime. Its type is erased, because an optimized build would otherwise copy its
+/// code into each codegen unit in which tokio polls or drops it.
 fn block_on(command: Pin<Box<dyn Future<Output = Result<Exit, CliError>> + '_>>) -> Result<Exit, CliError> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = runtime.map_err(|error| CliError::preflight(format!("cannot start threads: {error}")))?;

@@ -1,4 +1,6 @@
 //! The causes for which the records in Kafka do not determine a row, and how far each cause reaches.
+//!
+//! `model::causes` and `writers` have the message that explains each cause.
 
 use std::collections::BTreeMap;
 use std::ops::{BitOr, BitOrAssign};

@@ -1,8 +1,9 @@
-//! Tells whether and how the sink has written a record, from the history of its partition and its dead letter.
+//! Tells whether and how the sink has written a record, from the history of its partition and its dead
+//! letter.
 //!
-//! A *pass* is a range of offsets that the sink has read without a jump. Most partitions have only one. If the
-//! sink has read offsets 0 to 9 and a reset moves it back to 5, a second pass begins there. Record 7 is then
-//! read twice, and each pass may either write it or reject it.
+//! A *pass* is a range of offsets that the sink has read without a jump. Most partitions have only one. If
+//! the sink has read offsets 0 to 9 and a reset moves it back to 5, a second pass begins there. Record 7 is
+//! then read twice, and each pass may either write it or reject it.
 //!
 //! In this file, *replayed* refers to the command `dead-letters replay`, and not to the replay of `verify`.
 
@@ -99,8 +100,8 @@ impl PartitionHistory {
         is_in_a_pass.then_some(if_accepted)
     }
 
-    /// Only the records below the stored offset are known to have been written. Later ones are expected too if
-    /// a reset has moved the offset back, or if a predecessor may have written them without committing.
+    /// Only the records below the stored offset are known to have been written. Later ones are expected too
+    /// if a reset has moved the offset back, or if a predecessor may have written them without committing.
     fn doubt_beyond_stored_offset(&self, offset: i64) -> Option<Cause> {
         let cause = if self.is_of_predecessor { Cause::Uncommitted } else { Cause::Reset };
         (offset >= self.stored).then_some(cause)

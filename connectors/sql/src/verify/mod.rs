@@ -14,40 +14,44 @@
 //!                              none           id 3, n 30     extra       none, because no record deletes it
 //! ```
 //!
-//! 1. `sources` works out that the sink has read offsets 0 to 3, and that Kafka still has them. `history` finds
-//!    that it has written each of them, because none is a dead letter.
+//! 1. `sources` works out that the sink has read offsets 0 to 3, and that Kafka still has them. `history`
+//!    finds that it has written each of them, because none is a dead letter.
 //! 2. `replay` reads the records again and passes them through the sink's mappings. It writes no table. It
 //!    applies them to the `model`, which then has the *expected rows*.
-//! 3. `table` loads the expected rows into a temporary `scratch` table. If its checksum equals that of the real
-//!    table, the verdict is `equal`. Here it does not, so `query` reads the rows of both tables, sorted by `id`.
+//! 3. `table` loads the expected rows into a temporary `scratch` table. If its checksum equals that of the
+//!    real table, the verdict is `equal`. Here it does not, so `query` reads the rows of both tables, sorted
+//!    by `id`.
 //! 4. `compare` pairs the expected rows of each `id` with its *stored rows*. Each pair, and each row that is
 //!    left over, is a *finding*: matching, different, missing or extra.
 //! 5. `tally` counts the findings. Three of them are differences, so the verdict is `different`.
-//! 6. With `--repair`, `repair::plan` turns a difference into a *correction* only if a record proves it wrong.
-//!    Its header says when a row is deleted.
+//! 6. With `--repair`, `repair::plan` turns a difference into a *correction* only if a record proves it
+//!    wrong. Its header says when a row is deleted.
 //!
-//! Now suppose that retention has removed offset 0. Nobody knows what that record wrote, so it may have created
-//! the row with `id` 3. That finding then has a *doubt*, whose *cause* is retention. A finding with a doubt is
-//! counted as *unverified* instead of as a difference, and is never corrected. The other two findings have no
-//! doubt, because later records determine their rows. Without any difference, the verdict would be `incomplete`.
+//! Now suppose that retention has removed offset 0. Nobody knows what that record wrote, so it may have
+//! created the row with `id` 3. That finding then has a *doubt*, whose *cause* is retention. A finding with a
+//! doubt is counted as *unverified* instead of as a difference, and is never corrected. The other two
+//! findings have no doubt, because later records determine their rows. Without any difference, the verdict
+//! would be `incomplete`.
 //!
 //! # Other terms
 //!
-//! - The *identity* of a row is the columns by which step 4 groups the rows, such as `id`. `layout` chooses it.
+//! - The *identity* of a row is the columns by which step 4 groups the rows, such as `id`. `layout` chooses
+//!   it.
 //! - A *source* is a partition that the sink reads. Variables with this name hold its index in `Sources`.
-//! - A *predecessor* is a consumer group that the sink will take over. `verify --before-takeover` compares the
-//!   rows of that group. The records beyond its committed offsets are *uncommitted*, and may have been written.
+//! - A *predecessor* is a consumer group that the sink will take over. `verify --before-takeover` compares
+//!   the rows of that group. The records beyond its committed offsets are *uncommitted*, and may have been
+//!   written.
 //!
 //! # Invariants
 //!
-//! A row is reported as a difference only if the records determine it, or if more rows differ than the unknown
-//! records can explain. Only `repair` writes a real table.
+//! A row is reported as a difference only if the records determine it, or if more rows differ than the
+//! unknown records can explain. Only `repair` writes a real table.
 //!
 //! The expected rows are computed outside the database, so that a fault in the sink's SQL cannot hide itself.
 //! They are kept in a temporary file, and the scratch table has no triggers, sequences or constraints.
 //!
-//! The sink can keep running. `run` replays most records without a snapshot. One transaction then provides the
-//! latest offsets and the tables, and the last records are replayed within it.
+//! The sink can keep running. `run` replays most records without a snapshot. One transaction then provides
+//! the latest offsets and the tables, and the last records are replayed within it.
 
 mod compare;
 mod doubts;

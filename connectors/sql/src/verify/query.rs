@@ -1,8 +1,8 @@
 //! The queries that compare a real table with its scratch table, which has the expected rows.
 //!
 //! [`count_if_equal`] compares two 64-bit checksums, and is all that a healthy table needs. Otherwise,
-//! [`sorted_rows`] reads both tables at once, so that the rows with one identity arrive together. For a table with
-//! the integer key `id` and the column `n`, that query has this form:
+//! [`sorted_rows`] reads both tables at once, so that the rows with one identity arrive together. For a table
+//! with the integer key `id` and the column `n`, that query has this form:
 //!
 //! ```sql
 //! SELECT NULL, notes, violation, c0, c1 FROM (

@@ -6,9 +6,9 @@
 //!         first read   log start             stored offset  end of the committed records
 //! ```
 //!
-//! Here the sink has read offsets 0 to 499, and retention has removed the first 100 since. Those become a *gap*,
-//! which casts doubt on the rows that they may have written. The next 400 are replayed. The backlog is not
-//! expected in the tables.
+//! Here the sink has read offsets 0 to 499, and retention has removed the first 100 since. Those become a
+//! *gap*, which casts doubt on the rows that they may have written. The next 400 are replayed. The backlog is
+//! not expected in the tables.
 //!
 //! The sink keeps writing meanwhile, so the caller repeats [`Sources::update_histories`] and
 //! [`Sources::ranges_to_replay`]. Each round continues where the last replay has ended.
@@ -30,8 +30,8 @@ use super::doubts::{Cause, Doubts};
 use super::history::{PartitionHistory, length};
 use super::predecessor::Predecessor;
 
-/// Where Kafka has removed records from a partition after the sink had read them. Each offset is the one after
-/// the last such record, or 0 if there is none.
+/// Where Kafka has removed records from a partition after the sink had read them. Each offset is the one
+/// after the last such record, or 0 if there is none.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct LogGaps {
     pub(super) expired_until: i64,
@@ -68,14 +68,15 @@ pub(super) struct SourcePartition {
     pub(super) has_unknown_start: bool,
 
     // These fields say how the stored offset relates to the log that Kafka has now.
-    /// Why the log does not have the records that the sink has read, for example because the topic is a new one.
-    /// Nothing of such a partition is replayed.
+    /// Why the log does not have the records that the sink has read, for example because the topic is a new
+    /// one. Nothing of such a partition is replayed.
     pub(super) unreadable_because: Option<String>,
     /// Whether no committed record follows the stored offset.
     is_caught_up: bool,
     /// Whether retention has removed records that the sink has yet to read.
     is_behind_log_start: bool,
-    /// The committed records beyond the stored offset. A repair reads their keys, and then shortens this range.
+    /// The committed records beyond the stored offset. A repair reads their keys, and then shortens this
+    /// range.
     pub(super) backlog: Interval,
 
     // These fields say how far the replay has come, and what it has found.
@@ -87,7 +88,8 @@ pub(super) struct SourcePartition {
     pub(super) expired_offsets: u64,
     /// The number of offsets that compaction may have removed.
     pub(super) compacted_offsets: u64,
-    /// Whether some offsets have no record. The cause may be a transaction, or compaction under an earlier policy.
+    /// Whether some offsets have no record. The cause may be a transaction, or compaction under an earlier
+    /// policy.
     pub(super) has_empty_offsets: bool,
     /// The topic's policy. It is read only when an offset without a record is found.
     pub(super) cleanup_policy: Option<CleanupPolicy>,
@@ -147,7 +149,8 @@ impl SourcePartition {
         let has_same_events = self.history.revision == earlier.revision;
         let has_same_offset = self.history.stored == earlier.stored;
         let has_advanced = self.history.stored > earlier.stored;
-        // Records beyond the stored offset are replayed with a doubt, which is wrong once the offset has passed them.
+        // Records beyond the stored offset are replayed with a doubt, which is wrong once the offset has
+        // passed them.
         let has_replayed_with_doubt = self.replayed_until > earlier.stored;
 
         has_same_events && (has_same_offset || (has_advanced && !has_replayed_with_doubt))
@@ -213,8 +216,8 @@ impl SourcePartition {
 /// A topic as the configuration describes it.
 #[derive(Debug)]
 pub(super) struct SourceTopic {
-    /// The sink and its tables, as the stored offsets name them. It is `None` if no table can be compared, and
-    /// the topic is then not replayed.
+    /// The sink and its tables, as the stored offsets name them. It is `None` if no table can be compared,
+    /// and the topic is then not replayed.
     pub(super) sink_and_tables: Option<String>,
     /// Whether the configuration names the topic, instead of matching it with a pattern.
     pub(super) is_named: bool,
@@ -277,8 +280,8 @@ impl Sources {
         is_valid
     }
 
-    /// Marks the partitions of which the sink may never have read the first records, without a record of that.
-    /// `start_policies` has the policy with which the sink began each topic.
+    /// Marks the partitions of which the sink may never have read the first records, without a record of
+    /// that. `start_policies` has the policy with which the sink began each topic.
     pub(super) fn mark_unknown_starts(
         &mut self,
         sink: &SinkSection,

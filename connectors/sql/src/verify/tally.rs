@@ -56,7 +56,8 @@ impl<'r> Finding<'r> {
         }
     }
 
-    /// Returns the record that says what the row should be, or `None` for an extra row that no record explains.
+    /// Returns the record that says what the row should be, or `None` for an extra row that no record
+    /// explains.
     pub(super) fn deciding_record(&self) -> Option<RecordId> {
         self.record.or(self.deleted_by)
     }

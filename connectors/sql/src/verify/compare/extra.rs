@@ -59,8 +59,8 @@ impl<T: Table> TableComparison<'_, T> {
         matching.map(|(_, expected)| expected.record)
     }
 
-    /// Returns whether the stored rows differ in a column that only another program fills. Deleting one of two
-    /// duplicates could then lose what that program has written.
+    /// Returns whether the stored rows differ in a column that only another program fills. Deleting one of
+    /// two duplicates could then lose what that program has written.
     fn differs_in_unwritten_columns(&self, group: &Group) -> bool {
         let rows = group.stored.values().flat_map(|copies| &copies.uncompared);
         let mut unwritten = rows.map(|uncompared| &uncompared[self.layout.unwritten.clone()]);

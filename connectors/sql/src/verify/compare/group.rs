@@ -23,8 +23,8 @@ pub(super) struct StoredCopies {
 }
 
 impl StoredCopies {
-    /// Removes some rows, and returns their uncompared values. These begin with any generated primary key, and
-    /// the highest go first. A repair therefore keeps the oldest of several duplicates.
+    /// Removes some rows, and returns their uncompared values. These begin with any generated primary key,
+    /// and the highest go first. A repair therefore keeps the oldest of several duplicates.
     pub(super) fn take(&mut self, count: u64) -> Vec<RowValues> {
         self.unpaired -= count;
 
@@ -44,8 +44,8 @@ pub(super) struct Group {
     /// The entries of the scratch table which say that the key has no row. They have only the key, and the
     /// version of the record that deletes it.
     pub(super) absent: Vec<(RowNotes, RowValues)>,
-    /// The number of keys that records have used for this group. It is 0 if the records only append rows, or if
-    /// none has this key. It is above 1 if the database considers different spellings of a key equal.
+    /// The number of keys that records have used for this group. It is 0 if the records only append rows, or
+    /// if none has this key. It is above 1 if the database considers different spellings of a key equal.
     pub(super) keys: usize,
     /// Set if a record deletes the key, and no later one creates its row again. In `mode = "replace"`, every
     /// record deletes the earlier rows of its key, so there may be expected rows as well.

@@ -1,16 +1,17 @@
 //! Compares the stored rows with the expected ones, and passes the findings to the tally.
 //!
 //! The query delivers the rows sorted by their identity. The rows with one identity form a [`Group`], which
-//! usually has one expected row and one stored row. It has more if the table has no key, or if a key has several
-//! rows. [`TableComparison::end_group`] judges a group in four steps:
+//! usually has one expected row and one stored row. It has more if the table has no key, or if a key has
+//! several rows. [`TableComparison::end_group`] judges a group in four steps:
 //!
 //! 1. Each expected row is paired with a stored row that *matches* it.
 //! 2. Each remaining one is paired with the most similar stored row, which is then *different*.
 //! 3. The expected rows that are still unpaired are *missing*.
 //! 4. The stored rows that are still unpaired are *extra*.
 //!
-//! `pairing` has the first two steps, and `extra` has the last. A finding goes to the tally with the doubts that
-//! can explain it. It may also have a *restraint*, which is a reason to report the difference but not to repair it.
+//! `pairing` has the first two steps, and `extra` has the last. A finding goes to the tally with the doubts
+//! that can explain it. It may also have a *restraint*, which is a reason to report the difference but not to
+//! repair it.
 //!
 //! Invariant: each row is passed to the tally at most once. Only the distinct rows of the current group are
 //! held in memory.
@@ -136,7 +137,8 @@ impl<'c, T: Table> TableComparison<'c, T> {
         self.identity.len() == identity.len() && (0..identity.len()).all(is_same)
     }
 
-    /// Marks an expected row that violates a check constraint, which matters only if the sink skips bad records.
+    /// Marks an expected row that violates a check constraint, which matters only if the sink skips bad
+    /// records.
     fn note_violated_check(&self, notes: &mut RowNotes) {
         let doubts = &mut notes.doubts;
         if notes.is_from_one_record {
@@ -211,8 +213,8 @@ impl<'c, T: Table> TableComparison<'c, T> {
         self.tally.add(finding, doubts.within(self.doubts.despite_a_match));
     }
 
-    /// Returns the whole stored rows that match a missing one. If a repair inserts that row, its reverse script
-    /// must not delete one of these instead.
+    /// Returns the whole stored rows that match a missing one. If a repair inserts that row, its reverse
+    /// script must not delete one of these instead.
     fn lookalikes(&self, group: &Group, doubts: &RowDoubts, missing: &RowValues) -> Vec<RowValues> {
         // If the identity is all that a row has, it does not matter which of them is deleted.
         if self.layout.identity_width == self.layout.width() {

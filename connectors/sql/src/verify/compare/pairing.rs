@@ -1,4 +1,5 @@
-//! Pairs the expected rows of a group with its stored rows: first those that match, and then those that differ.
+//! Pairs the expected rows of a group with its stored rows: first those that match, and then those that
+//! differ.
 
 use super::group::{ExpectedCopies, Group, StoredCopies};
 use super::{GroupLimits, TableComparison, may_be_rejected};
@@ -123,8 +124,8 @@ impl<T: Table> TableComparison<'_, T> {
             .collect()
     }
 
-    /// Returns the positions to report for two differing rows, and the doubts that can explain them. One column
-    /// without a doubt proves the difference, so the doubtful columns are then left out.
+    /// Returns the positions to report for two differing rows, and the doubts that can explain them. One
+    /// column without a doubt proves the difference, so the doubtful columns are then left out.
     fn explain_difference(
         &self,
         doubts: &RowDoubts,

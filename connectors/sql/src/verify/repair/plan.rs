@@ -1,27 +1,29 @@
 //! Decides which differences a repair corrects.
 //!
 //! Invariant: the absence of a record or a field proves nothing, because an import or a migration can explain
-//! it. A repair therefore corrects less than `verify` reports. It inserts only a row that the records determine
-//! completely, and overwrites a value only with one that a record of its row contains.
+//! it. A repair therefore corrects less than `verify` reports. It inserts only a row that the records
+//! determine completely, and overwrites a value only with one that a record of its row contains.
 //!
 //! # When a row is deleted
 //!
 //! A row is deleted only if all of the following hold:
 //!
-//! 1. The comparison has found it extra, and no doubt explains it. The tally passes on no other rows.
-//! 2. A record proves it wrong in one of two ways. Either the row has the compared values of an expected row
-//!    that already has its stored row, so it is a duplicate. Or a record deletes its key.
+//! 1. The comparison has found it extra, without a doubt. Doubtful rows never reach [`TablePlanner::add`].
+//! 2. A record proves it wrong in one of two ways. Either the row is a duplicate, which means that it matches
+//!    an expected row that is already paired with another stored row. Or a record deletes its key, and no
+//!    later record has written the row again.
 //! 3. `--table` and `--offsets` select that record.
 //! 4. The comparison has found no restraint (see `compare::extra`). There is one if a bad or unread record
-//!    writes the deleted key again, or if the row may have a higher version than the delete. There is also one
-//!    if duplicates differ in a column that another program fills, or if the rows can be paired in several ways.
+//!    writes the deleted key again, or if the row may have a higher version than the delete. There is also
+//!    one if duplicates differ in a column that another program fills, or if the rows can be paired in
+//!    several ways.
 //! 5. If rows are identified only by their content, the row cannot have another origin. That is, every offset
 //!    was replayed, and no missing row may have been edited into this duplicate.
 //! 6. The table is not refused as a whole, because of its triggers or because its sink is stuck. The limit of
 //!    [`CORRECTIONS_MAX`](super::CORRECTIONS_MAX) has not been reached.
 //!
-//! The `transaction` that carries the delete out still leaves the row if a newer record has its key, if the row
-//! has changed since the comparison, or if a foreign key would pass the delete on.
+//! The `transaction` that carries the delete out still leaves the row if a newer record has its key, if the
+//! row has changed since the comparison, or if a foreign key would pass the delete on.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -194,7 +196,8 @@ impl TablePlanner {
     }
 
     fn plan_delete(&self, layout: &ComparisonLayout, finding: &Finding<'_>) -> Result<Action, Restraint> {
-        // A record that was not replayed may have the same content as one that was, so both rows may be right.
+        // A record that was not replayed may have the same content as one that was, so both rows may be
+        // right.
         if layout.identity == Identity::WholeRow && self.has_unreplayed_records {
             return Err(Restraint::Ambiguous);
         }
@@ -275,8 +278,8 @@ impl TablePlanner {
         *self.left.entry(restraint).or_default() += rows;
     }
 
-    /// Takes a finding that has a doubt, and is therefore never corrected. If its row has NULL for an offset, it
-    /// may be the row of a missing record, written before the table had a column for the offset.
+    /// Takes a finding that has a doubt, and is therefore never corrected. If its row has NULL for an offset,
+    /// it may be the row of a missing record, written before the table had a column for the offset.
     pub(crate) fn note_unverified(&mut self, layout: &ComparisonLayout, finding: &Finding<'_>) {
         let lacks_identity = finding.stored.is_some_and(|row| row[..layout.identity_width].contains(&None));
         self.has_unexplained_rows |= layout.identity == Identity::Offset && lacks_identity;
@@ -305,16 +308,16 @@ impl TablePlanner {
         self.leave(Restraint::Ambiguous, (planned - self.corrections.len()) as u64);
     }
 
-    /// If a migration fills a column that a record omits, the row can become equal to another. It then appears
-    /// as a missing row and a duplicate, and neither may be corrected.
+    /// If a migration fills a column that a record omits, the row can become equal to another. It then
+    /// appears as a missing row and a duplicate, and neither may be corrected.
     fn may_duplicate_be_an_edited_row(&self, layout: &ComparisonLayout) -> bool {
         let has_ambiguous_rows = self.left.get(&Restraint::Ambiguous).is_some_and(|rows| *rows > 0);
         let may_have_duplicates = self.counts().delete > 0 || has_ambiguous_rows;
         layout.identity == Identity::WholeRow && self.misses_row_with_inferred_value && may_have_duplicates
     }
 
-    /// Returns whether a row without a record may be a missing row with another identity. Inserting the missing
-    /// row would then double it.
+    /// Returns whether a row without a record may be a missing row with another identity. Inserting the
+    /// missing row would then double it.
     fn may_extra_row_be_an_edited_row(
         &self,
         layout: &ComparisonLayout,

@@ -135,8 +135,8 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
         format!("{selection} AND (SELECT count(*) FROM {table} WHERE {identity}) > 1")
     }
 
-    /// Returns the end of a statement that selects a row which the repair has written. `lookalikes` are the rows
-    /// that had the same known values before.
+    /// Returns the end of a statement that selects a row which the repair has written. `lookalikes` are the
+    /// rows that had the same known values before.
     fn repaired_row(
         &self,
         row: &Row,
