@@ -135,7 +135,8 @@ impl PartitionHistory {
     }
 }
 
-/// Reads the history of every partition of the group, and adds where it has dead letters.
+/// Reads the history of every partition of the group. It also notes whether a partition has dead letters, and
+/// the range of those that `dead-letters replay` has written.
 pub(super) async fn read<S: SqlStore>(tx: &mut S::Tx, group: &str) -> Result<GroupHistory, Failure> {
     let mut histories = read_group(&mut Session::<S>::Rows(tx), group).await?;
 

@@ -12,8 +12,10 @@
 //! ) AS u ORDER BY k0
 //! ```
 //!
-//! The columns `c0` and so on have the values of the layout as text. The columns `k0` and so on repeat the
-//! identity in its own types, for sorting.
+//! The first column is NULL here, and otherwise has the [rank](Sorting::RankedKeys) of the key. `notes` has
+//! the doubts about an expected row, so only stored rows have NULL there. `violation` is 1 if an expected row
+//! violates a check constraint. The columns `c0` and so on have the values of the layout as text. The columns
+//! `k0` and so on repeat the identity in its own types, for sorting.
 
 use oncesink_engine::Failure;
 

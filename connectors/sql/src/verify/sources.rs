@@ -129,8 +129,8 @@ impl SourcePartition {
         self.history.is_stopped || self.is_behind_log_start || self.unreadable_because.is_some()
     }
 
-    /// Returns the ranges that the stored offset has jumped over. If it was moved with SQL, the records are
-    /// expected and replayed instead.
+    /// Returns the ranges that the stored offset has jumped over. A jump does not count if somebody has
+    /// updated `kafka_offsets` by hand. Its records are replayed, so their rows count as missing.
     pub(super) fn skipped_ranges(&self) -> impl Iterator<Item = Interval> {
         let jumps = self.history.jumped_over().into_iter();
         jumps.filter(|jump| jump.kind != EventKind::Moved).map(|jump| jump.range)

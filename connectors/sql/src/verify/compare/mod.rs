@@ -48,7 +48,7 @@ struct TableDoubts {
     despite_a_match: Doubts,
 }
 
-/// What holds for all differences within one group.
+/// The doubts and the restraint that apply to every difference among the rows with one identity.
 #[derive(Clone, Copy)]
 struct GroupLimits {
     doubts: Doubts,
@@ -142,7 +142,8 @@ impl<'c, T: Table> TableComparison<'c, T> {
     fn note_violated_check(&self, notes: &mut RowNotes) {
         let doubts = &mut notes.doubts;
         if notes.is_from_one_record {
-            // The sink has skipped the record, unless the constraint is newer. Both outcomes are correct.
+            // The sink has skipped the record, unless the constraint is newer. Both outcomes are correct, and
+            // `NotOurs` is the cause that accepts either without reporting it.
             doubts.existence |= Cause::NotOurs;
             return;
         }

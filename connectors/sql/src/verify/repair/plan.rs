@@ -18,7 +18,8 @@
 //!    one if duplicates differ in a column that another program fills, or if the rows can be paired in
 //!    several ways.
 //! 5. If rows are identified only by their content, the row cannot have another origin. That is, every offset
-//!    was replayed, and no missing row may have been edited into this duplicate.
+//!    from 0 on has a record that the replay has applied, so none is expired, skipped, bad or empty. And no
+//!    missing row may have been edited into this duplicate.
 //! 6. The table is not refused as a whole, because of its triggers or because its sink is stuck. The limit of
 //!    [`CORRECTIONS_MAX`](super::CORRECTIONS_MAX) has not been reached.
 //!
@@ -285,8 +286,9 @@ impl TablePlanner {
         self.has_unexplained_rows |= layout.identity == Identity::Offset && lacks_identity;
     }
 
-    /// Takes the differences that exceed what their doubts can explain. Only their number is known, and not
-    /// which rows they are, so they are never corrected.
+    /// Takes the differences of any kind that exceed what their doubts can explain. Two expired records can
+    /// explain two extra rows, for example, but not five. It is not known which three are wrong, so none is
+    /// corrected.
     pub(crate) fn note_surplus(&mut self, kind: MismatchKind, rows: u64) {
         self.has_unexplained_rows |= kind == MismatchKind::Extra && rows > 0;
         self.leave(Restraint::Ambiguous, rows);
@@ -373,7 +375,8 @@ fn loses_no_field(
     let expected = expected[position].as_deref().map(String::from_utf8_lossy);
     let stored = stored[position].as_deref().map(String::from_utf8_lossy);
 
-    // If the records have no unknown field, the repair can only remove some. Otherwise, it can merge theirs.
+    // If the records have no unknown field, a repair can only remove stored fields. Otherwise, the expected
+    // value is certain only in a column that merges the unknown fields of all records of the row.
     let has_no_unknown_field = limits.omitted.contains(&layout.compared[position].index);
     let is_determined = if has_no_unknown_field { stored.is_some() } else { column.is_merged };
     if !is_determined || limits.has_pending_write {
