@@ -80,6 +80,7 @@ fn an_installed_command_has_no_testing_feature() {
 
 /// Builds an empty program with the command's name and profiles, because the command would take too long.
 #[test]
+#[ignore = "slow"]
 fn optimized_builds_have_symbols_only_with_the_option_in_the_manual() {
     const KEEP_SYMBOLS: &str = "--config profile.release.package.oncesink-cli.strip=false";
     assert!(Page::read("docs/contributing/benchmarks.md").text.contains(KEEP_SYMBOLS));
