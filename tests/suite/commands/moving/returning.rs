@@ -24,11 +24,15 @@ async fn move_sink<P: TestDatabase>(clusters: &mut TwoClusters<P>) {
     clusters.pattern = Some(format!("^.*{}$", clusters.topic));
 }
 
-/// Starts the new cluster's own topic with the command that `check` prints.
+/// Starts the new cluster's own topic with the command in the manual. `check` cannot tell a move from a loss,
+/// so it does not print that command.
 async fn start_own_topic<P: TestDatabase>(clusters: &TwoClusters<P>) {
     let check = clusters.cli("check").await;
     assert!(check.code == 3 && check.out.contains("were moved to a copy"), "{}", check.out);
-    clusters.follow(&check.out, "--to earliest").await.assert_success();
+    assert!(!check.out.contains("--to earliest"), "{}", check.out);
+
+    let start = format!("reset shop {} --to earliest --write-again --reason test", clusters.topic);
+    clusters.succeed(&start).await;
     clusters.succeed(RUN).await;
 }
 
@@ -86,10 +90,10 @@ async fn the_printed_commands_follow_the_producers_and_lead_back() {
     let TwoClusters { old, new, topic, .. } = &clusters;
     new.produce(topic, clusters.records(40..50)).await;
 
-    // The status, the log and a needless move name the same command as `check`.
+    // The log and a needless move have compared the topics, and name the command. The status has not.
     let start = format!("oncesink reset shop {topic} --to earliest --write-again");
     let status = clusters.cli("status").await.out;
-    assert!(status.contains(&start), "{status}");
+    assert!(status.contains("#recovering-lost-offsets") && !status.contains(&start), "{status}");
     let log = clusters.cli(RUN).await.err;
     assert!(log.contains(&start), "{log}");
     clusters.refusal(MOVE, &start).await;
