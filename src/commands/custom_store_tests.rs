@@ -43,6 +43,7 @@ impl OperableStore for OvertakenStore {
     }
 
     async fn reset(&self, reset: &ResetRequest<'_>) -> Result<Vec<OffsetMove>, CommandError> {
+        assert!(reset.reason != "whole" || matches!(reset.to, ResetTarget::All { .. }), "one request");
         if reset.reason == "race" && !self.1.swap(true, Ordering::Relaxed) {
             let to = ResetTarget::One { partition: 0, expect: None, to: 7 };
             self.0.reset(&ResetRequest { to, reason: "commit", ..*reset }).await?;
@@ -193,6 +194,16 @@ async fn a_reset_to_latest_keeps_what_a_sink_commits_to_a_custom_store() {
                       WHERE reason = 'race' AND partition_id = 0";
         assert_eq!(fixture.file.column::<String>(events).await, ["7 to 7"]);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reload_reaches_a_custom_store_as_one_request() {
+    let fixture = CommandFixture { scheme: "overtaken:", ..CommandFixture::new("plain_reload") };
+    Sqlite::new(SqliteConfig::new(fixture.file.url()), "oncesink-o").unwrap().apply(None).await.unwrap();
+    fixture.run("", "reset t --to latest --reason start").await.unwrap();
+
+    fixture.run("", "reset t --to earliest --reason whole").await.unwrap();
+    assert_eq!(fixture.file.column::<i64>("SELECT last_offset FROM kafka_offsets").await, [0, 0]);
 }
 
 /// Every method forwards to the wrapped SQLite store.

@@ -208,12 +208,17 @@ impl<'c> ResetPlan<'c> {
     /// Resets the offsets of a place. If a custom sink has committed since its target was checked, this asks it
     /// again whether the target has rows, and the refusal stands only if it has.
     async fn move_offsets_and_recheck(&self, planned: &PlannedReset) -> Result<ResetOutcome, CommandError> {
+        if planned.repetition != Repetition::Unknown {
+            return self.move_offsets(planned, &planned.guards).await;
+        }
+
         let topic = &planned.place.topic;
         let mut guards = planned.guards.clone();
+        guards.set_repeatable();
 
         for _ in 0..RECHECKS {
             let result = self.move_offsets(planned, &guards).await;
-            if planned.repetition != Repetition::Unknown || !matches!(result, Err(CommandError::Refused(_))) {
+            if !matches!(result, Err(CommandError::Refused(_))) {
                 return result;
             }
 

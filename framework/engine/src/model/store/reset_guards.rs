@@ -24,17 +24,28 @@ pub struct ResetGuards {
     by_partition: BTreeMap<i32, ResetGuard>,
     /// The number of partitions that the topic has in Kafka, if the command has supplied it.
     partition_count: Option<i32>,
+    /// Whether the command may repeat the reset after a refusal, which must therefore have changed nothing.
+    is_repeatable: bool,
 }
 
 impl FromIterator<(i32, ResetGuard)> for ResetGuards {
     fn from_iter<I: IntoIterator<Item = (i32, ResetGuard)>>(guards: I) -> Self {
-        Self { by_partition: BTreeMap::from_iter(guards), partition_count: None }
+        Self { by_partition: BTreeMap::from_iter(guards), ..Self::default() }
     }
 }
 
 impl ResetGuards {
     pub(crate) fn is_empty(&self) -> bool {
         self.by_partition.is_empty()
+    }
+
+    /// Announces that a refused reset may be [renewed](Self::renew) and repeated.
+    pub fn set_repeatable(&mut self) {
+        self.is_repeatable = true;
+    }
+
+    pub(crate) fn is_repeatable(&self) -> bool {
+        self.is_repeatable
     }
 
     /// Lets the reset of one partition be the first to give its topic a stored offset.

@@ -2,6 +2,9 @@
 //!
 //! Only the reset of a single partition can name the offset that it replaces. A topic is therefore reset one
 //! partition at a time, unless offset rows must be added or removed.
+//!
+//! Invariant: a reset that the command may repeat is never refused halfway, because its first partitions would
+//! then move back twice. Its refusal is decided from offsets that are read just before the store locks them.
 
 use super::OperableStore;
 use crate::model::record::TopicPartition;
@@ -20,6 +23,19 @@ pub(super) struct GuardedReset<'r, S> {
 
 impl<S: OperableStore> GuardedReset<'_, S> {
     pub(super) async fn run(&self) -> Result<Vec<OffsetMove>, CommandError> {
+        let mut guards = self.guards.clone();
+        if let ResetTarget::All { to, .. } = self.request.to
+            && guards.is_repeatable()
+            && !guards.is_empty()
+        {
+            guards.apply(&mut reset_all(self.request.topic, to, &self.stored_offsets().await?))?;
+            guards.allow_any_offset();
+        }
+
+        GuardedReset { guards: &guards, ..*self }.reset().await
+    }
+
+    async fn reset(&self) -> Result<Vec<OffsetMove>, CommandError> {
         let (to, policy) = match self.request.to {
             _ if self.guards.is_empty() => return self.store.reset(self.request).await,
             ResetTarget::One { partition, expect, to } => return self.reset_one(partition, expect, to).await,
