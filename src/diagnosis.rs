@@ -238,6 +238,12 @@ impl SuggestedCommand {
         Self { purpose: purpose.to_owned(), command, cost: None, resume: None }
     }
 
+    /// Returns the first start of a topic whose target is not harmed by repeated records.
+    pub(crate) fn harmless_start(sink: &str, topic: &str) -> Self {
+        let purpose = "To write every record that Kafka has, which duplicates no row of this target";
+        Self::new(purpose, command_line("reset", Some(sink), topic, &format!("--to earliest {REASON}")))
+    }
+
     /// Returns the same advice for other partitions or topics, if its command accepts several.
     pub(crate) fn for_places(&self, places: &[String]) -> Option<Self> {
         let ResumeCommandParts { sink, options } = self.resume.as_ref()?;

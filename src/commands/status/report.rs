@@ -8,15 +8,16 @@ use oncesink::config::SinkSection;
 use oncesink::internal::store::StoredState;
 use serde::Serialize;
 
-use crate::commands::CommandContext;
 use crate::commands::shared::cluster::StoredTopicStatus;
 use crate::commands::shared::{obstacles, relay};
+use crate::commands::{CommandContext, operator_name};
 use crate::diagnosis::pauses::TopicOrSinkPause;
 use crate::diagnosis::{PartitionState, SuggestedCommand};
 use crate::exit::{CliError, Exit};
 use crate::output::counted;
 use crate::overview::once::{PolledStores, SingleSnapshot, take_snapshot};
 use crate::overview::snapshot::{GroupKind, PartitionStatus, SinkStatus, StatusProblem};
+use crate::registry::Repetition;
 
 /// One partition. The members that come from its row are null before its first run.
 #[derive(Debug, Serialize)]
@@ -44,11 +45,15 @@ pub(super) struct PartitionStatusLine {
     /// False for the remaining offsets of a topic that the sink is not expected to read any more.
     #[serde(skip)]
     pub(super) is_wanted: bool,
+    /// Whether the partition waits for a first `reset`.
+    #[serde(skip)]
+    pub(super) needs_position: bool,
 }
 
 impl PartitionStatusLine {
     fn new(sink: &SinkStatus, partition: &PartitionStatus) -> Self {
         let partition = partition.clone();
+        let is_stopped = partition.state == PartitionState::Stopped;
         Self {
             sink: sink.name.clone(),
             group: sink.group.clone(),
@@ -70,6 +75,7 @@ impl PartitionStatusLine {
             advice: partition.advice,
             alternatives: partition.alternatives,
             is_wanted: !partition.is_retired,
+            needs_position: is_stopped && partition.stored_offset.is_none(),
         }
     }
 
@@ -134,6 +140,14 @@ pub(super) enum PartitionSinkOrRelayStatus<'e> {
     Relay(&'e relay::OutboxBacklog),
 }
 
+/// Returns false if the target cannot be inspected. The sink's obstacles then say why.
+async fn is_repetition_harmless(context: &CommandContext, sink: &SinkSection, topic: &str) -> bool {
+    let Ok(connector) = context.registry.connector(sink) else { return false };
+    let inspected = connector.inspect(sink, &[topic.into()], &operator_name()).await;
+
+    sink.target.cluster().is_none() && inspected.is_ok_and(|target| target.repetition == Repetition::Harmless)
+}
+
 /// The status of all sinks.
 #[derive(Debug)]
 pub(super) struct StatusReport {
@@ -181,6 +195,7 @@ impl StatusReport {
                 continue;
             };
             report.add_sink(status, &snapshot.problems);
+            report.suggest_harmless_starts(context, sink).await;
             let found = obstacles::find(context, sink, kafka_error.clone()).await;
             report.obstacles.extend(found.into_iter().map(|reason| SinkProblem::of(sink, reason)));
             report.outboxes.extend(relay::waiting(context, sink).await);
@@ -203,6 +218,20 @@ impl StatusReport {
             None => {}
         }
         Ok(report)
+    }
+
+    /// Adds a command for the topics that wait for a position, if the target shows that it can do no harm.
+    async fn suggest_harmless_starts(&mut self, context: &CommandContext, sink: &SinkSection) {
+        let is_waiting = |line: &&mut PartitionStatusLine| line.group == sink.group && line.needs_position;
+        let mut waiting = Vec::from_iter(self.lines.iter_mut().filter(is_waiting));
+
+        for lines in waiting.chunk_by_mut(|one, other| one.topic == other.topic) {
+            let topic = &lines[0].topic;
+            if is_repetition_harmless(context, sink, topic).await {
+                let advice = SuggestedCommand::harmless_start(&sink.name, topic);
+                lines.iter_mut().for_each(|line| line.advice = Some(advice.clone()));
+            }
+        }
     }
 
     pub(super) fn elements(&self) -> Vec<PartitionSinkOrRelayStatus<'_>> {

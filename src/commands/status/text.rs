@@ -95,7 +95,9 @@ struct AdviceGroup<'r> {
 /// Returns a note for each command that helps. Partitions with one cause share their commands where possible.
 fn advice(report: &StatusReport) -> Vec<String> {
     let mut shared_fixes = HashMap::new();
-    for problem in report.problems.iter().filter(|problem| problem.fixes_apply_to_all) {
+    for problem in
+        report.problems.iter().filter(|problem| problem.fixes_apply_to_all && !problem.fixes.is_empty())
+    {
         let names = problem.partitions.iter().map(|name| (problem.sink.as_ref(), name.clone()));
         shared_fixes.extend(names.map(|name| (name, &problem.fixes)));
     }

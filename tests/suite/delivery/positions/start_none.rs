@@ -32,6 +32,7 @@ async fn a_sink_without_offsets_waits_for_a_reset<P: TestDatabase>() {
     pipeline.cli("reset ledger @ --reason first").await.assert_failure(2, "--to");
     let status = pipeline.cli("status").await.out;
     assert!(status.contains("stopped") && status.contains(REASON), "{status}");
+    assert!(status.contains("duplicates no row of this target, run: oncesink reset"), "{status}");
 
     let process = pipeline.run();
     let line = wait_for_log(&process, &[REASON, "duplicates no row of this target"]).await;
