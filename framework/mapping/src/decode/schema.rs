@@ -20,7 +20,7 @@ pub(crate) struct Schema {
     pub(crate) name: Option<String>,
     pub(crate) encoding: Encoding,
     pub(crate) logical_type: LogicalType,
-    /// Whether the value can hold Avro records whose names are lost, as in a union.
+    /// Whether the value can hold records whose names are lost, as in an Avro union.
     pub(crate) hides_type_names: bool,
 }
 

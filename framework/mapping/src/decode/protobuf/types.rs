@@ -64,7 +64,9 @@ impl MessageTypeBuilder<'_> {
     fn field(&mut self, declared: &FieldDescriptor, height: &mut usize) -> MessageField {
         let (of, value) = self.of(declared.kind());
         let schema = declared.kind().as_message().and_then(|message| self.below(message, height));
-        let schema = schema.unwrap_or_else(|| Arc::new(plain(value)));
+        // A message inside itself has no schema, so the names of its types are lost.
+        let hides_type_names = matches!(of, FieldType::Message(_));
+        let schema = schema.unwrap_or_else(|| Arc::new(Schema { hides_type_names, ..plain(value) }));
         let form = match &of {
             FieldType::Scalar(scalar) => scalar.form(),
             FieldType::Message(_) if declared.is_group() => GROUP,

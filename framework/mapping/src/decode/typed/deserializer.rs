@@ -306,8 +306,11 @@ impl<'de> Deserializer<'de> for ValueDeserializer<'_, '_> {
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, TypeError> {
-        if self.has_embedded_json('{') {
-            return self.embedded_json(&visitor)?.deserialize_enum(enum_name, variants, visitor);
+        // A text that is not JSON is the name of a variant.
+        if self.has_embedded_json('{')
+            && let Ok(document) = self.embedded_json(&visitor)
+        {
+            return document.deserialize_enum(enum_name, variants, visitor);
         }
         if self.is_object() {
             return self.visit_variant(variants, visitor);

@@ -213,10 +213,16 @@ fn json_in_a_string_selects_its_variant() {
         (r#"{"Paid":{"cents":7}}"#, Event::Paid { cents: 7 }),
         (r#""shop.Shipped""#, Event::Sent),
         (r#"{"Lost":{"at":7}}"#, Event::Other),
+        ("{lost}", Event::Other),
     ] {
         let payload = serde_json::json!({ "event": text }).to_string();
         assert_eq!(Sample::connect(&schema, &payload).value::<Envelope>().event, expected);
     }
+}
+
+#[derive(Debug, PartialEq, Deserialize)]
+struct Child {
+    parent: Envelope,
 }
 
 #[test]
@@ -233,6 +239,12 @@ fn a_known_type_never_selects_the_other_variant() {
     assert_eq!(Sample::avro(&envelope, b"\0\x0e").code::<Envelope>(), "wrong_type");
     let outer = Sample::avro(&record("Outer", &envelope), b"\0\0\x0e");
     assert_eq!(outer.code::<BTreeMap<String, Envelope>>(), "wrong_type");
+
+    // So does a Protobuf message below one that contains itself.
+    let tree = r#"syntax = "proto3"; message Tree { Tree parent = 1; Paid event = 2; }
+        message Paid { int32 cents = 1; }"#;
+    let child = Sample::registered(Language::Protobuf, tree, &delimited(1, &delimited(2, b"\x08\x07")));
+    assert_eq!(child.code::<Child>(), "wrong_type");
 }
 
 #[test]
