@@ -29,7 +29,9 @@ impl<T: Table> Mapping<T> {
         let root = if is_in_row { "row" } else { "value" };
         let entry = |column: &usize| {
             let name = &self.table.columns()[*column].name;
-            format!("columns.{name} = \"{root}.{name}\"")
+            // The option `names` does not apply to a field path.
+            let field = if self.matcher.is_exact() { name.as_str() } else { "<field>" };
+            format!("columns.{name} = \"{root}.{field}\"")
         };
 
         let needs_no_entries =

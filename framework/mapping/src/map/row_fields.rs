@@ -89,6 +89,12 @@ impl<'b> RowFields<'b> {
         Self { values: vec![None; mapping.slots.len()], unmapped: Vec::new(), assignments: Vec::new() }
     }
 
+    /// Returns how the current row spells the field in a slot, which the option `names` lets differ from it.
+    pub(crate) fn name_in<'n, T>(&'n self, slot: usize, mapping: &'n Mapping<T>) -> &'n str {
+        let in_row = self.assignments.first().and_then(|row| Some(&*row.list.names[row.fields[slot]?]));
+        in_row.unwrap_or(&mapping.slots[slot])
+    }
+
     /// Makes the current row one without fields.
     pub(crate) fn clear(&mut self) {
         self.values.fill(None);

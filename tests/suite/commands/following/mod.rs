@@ -128,6 +128,7 @@ cases! {
         tombstones_beside_a_key_column_from_the_value on Postgres,
         key_column_that_was_mapped_to_the_customer on Postgres,
         event_id_beside_the_key_of_the_row on Postgres,
+        event_id_in_another_spelling_beside_the_key on Postgres,
         tombstone_for_an_upsert_with_versions on Postgres,
         role_that_may_not_create_tables on Postgres,
         time_as_a_quoted_number on Postgres,

@@ -80,7 +80,7 @@ impl<'b> RowBuilder<'b> {
             return String::new();
         }
 
-        let fields = Vec::from_iter(in_value.iter().map(|(_, slot)| mapping.slots[*slot].as_str()));
+        let fields = Vec::from_iter(in_value.iter().map(|(_, slot)| self.fields.name_in(*slot, mapping)));
         let columns = Vec::from_iter(in_value.iter().map(|(column, _)| *column));
         format!(
             "; if the key lacks {}, which the value has, set {}",
@@ -199,7 +199,7 @@ impl<'b> RowBuilder<'b> {
             Ok::<_, Box<BadRecord>>(key)
         };
         if as_key(&in_key)? != as_key(&in_value)? || in_value.is_null() {
-            return Err(Box::new(differing_key_error(step, column)));
+            return Err(Box::new(differing_key_error(step, column, self.fields.name_in(slot, mapping))));
         }
         Ok(())
     }
@@ -248,13 +248,13 @@ impl<'b> RowBuilder<'b> {
 
 /// Returns the error for a key column whose field in the value differs from the record key.
 #[cold]
-fn differing_key_error<T: Table>(step: &RowStep<'_, '_, T>, column: usize) -> BadRecord {
+fn differing_key_error<T: Table>(step: &RowStep<'_, '_, T>, column: usize, field: &str) -> BadRecord {
     let mapping = step.mapping;
     let key = step.input.key.as_ref().ok().and_then(|key| key.as_object());
     let member = key.and_then(|key| mapping.member_for_key(column, key.names().ok()?).ok()?);
     let key_path = member.map_or_else(|| "key".to_owned(), |member| format!("key.{member}"));
 
-    let choice = mapping.choice_of_key(column, &mapping.table.columns()[column].name, Some(&key_path));
+    let choice = mapping.choice_of_key(column, field, Some(&key_path));
     let why = format!("comes from the record key, but the field in the value differs. {choice}");
     mapping.column_error(step.input.record, column, Reason::Rejected, &why)
 }
