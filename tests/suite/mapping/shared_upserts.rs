@@ -143,6 +143,28 @@ async fn whatever_could_tell_keeps_a_statement_for_each_row_on_postgres() {
     }
 }
 
+/// Together, the two records would swap their values without a violation.
+#[tokio::test]
+async fn a_constraint_that_waits_for_the_end_of_a_statement_sees_each_record_on_postgres() {
+    let setup = table(", u int UNIQUE DEFERRABLE") + "UPDATE t SET u = ext;";
+    let mut fixture = Fixture::on_postgres(&setup, UPSERT).await;
+
+    let rejected = fixture.write([(1, r#""u":2,"a":1"#), (2, r#""u":1,"b":2"#)]).await;
+
+    assert_eq!(rejected.len(), 2);
+    assert_eq!(fixture.query("SELECT u FROM t WHERE ext <= 2 ORDER BY ext").await, "1 2");
+}
+
+/// `xmax` names the transaction that has locked a row.
+#[tokio::test]
+async fn a_record_with_only_its_key_locks_no_row_on_postgres() {
+    let mut fixture = Fixture::on_postgres(&table(""), IGNORING_UNKNOWN).await;
+
+    assert!(fixture.write([(1, ONLY_A), (2, ONLY_KEY), (3, ONLY_B)]).await.is_empty());
+
+    assert_eq!(fixture.query("SELECT xmax::text FROM t WHERE ext = 2").await, "0");
+}
+
 /// The second batch has no record with `c`. A statement without that column would be a new entry in the
 /// server's statistics.
 #[tokio::test]

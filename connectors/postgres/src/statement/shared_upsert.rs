@@ -6,6 +6,8 @@
 
 use std::sync::PoisonError;
 
+use oncesink_sql::internal::sink::StepRow;
+
 use super::{RowSource, lookup};
 use crate::catalog::{self, SequenceColumn};
 use crate::sink::{Step, TableChanges};
@@ -23,7 +25,12 @@ pub(crate) fn kept_columns(step: &Step<'_>) -> Vec<usize> {
 
     // Without arrays, each omitted value would be a parameter of its own, which can be slower than a block.
     let stored = step.table_changes.all_columns(&step.rows);
-    if !RowSource::uses_arrays(table, &stored) || !spares_sequences(step.table_changes, &stored) {
+    if !RowSource::uses_arrays(table, &stored) || !spares_sequences(step.table_changes) {
+        return Vec::new();
+    }
+
+    // Some unique indexes and foreign keys are checked at the end of a statement, and would see the later rows.
+    if lookup::order_of_updates_matters(step.table_changes, &stored) || would_lock_more_rows(step) {
         return Vec::new();
     }
 
@@ -32,9 +39,18 @@ pub(crate) fn kept_columns(step: &Step<'_>) -> Vec<usize> {
     ever_kept.iter().copied().filter(|column| step.may_keep(*column)).collect()
 }
 
+/// Returns whether a row has nothing but its key. By itself, it locks no existing row, whereas a shared upsert
+/// locks all. With a timestamp trigger, a batch of single rows locks them all in advance.
+fn would_lock_more_rows(step: &Step<'_>) -> bool {
+    let TableChanges { table, key, .. } = step.table_changes;
+    let has_only_key = |row: &StepRow<'_>| row.group.columns.iter().all(|column| key.contains(column));
+
+    table.behaviour.triggers.is_empty() && step.rows.iter().any(has_only_key)
+}
+
 /// Returns whether one statement can leave the sequences alone for existing rows, as single rows do, and
 /// takes no further locks for that.
-fn spares_sequences(table_changes: &TableChanges, stored: &[usize]) -> bool {
+fn spares_sequences(table_changes: &TableChanges) -> bool {
     let TableChanges { table, key, .. } = table_changes;
     let sequences = lookup::sequences_to_spare(table_changes, key);
     if sequences.is_empty() {
@@ -44,8 +60,5 @@ fn spares_sequences(table_changes: &TableChanges, stored: &[usize]) -> bool {
     let can_be_proposed = |sequence: &&SequenceColumn| sequence.callable.is_some() && sequence.may_reuse_id;
     let may_update = table.behaviour.insert_triggers.is_none();
 
-    table.has_plain_lookups()
-        && (may_update || sequences.iter().all(can_be_proposed))
-        // An upsert that assigns a unique column blocks foreign keys, even if the value stays the same.
-        && !lookup::order_of_updates_matters(table_changes, stored)
+    table.has_plain_lookups() && (may_update || sequences.iter().all(can_be_proposed))
 }
