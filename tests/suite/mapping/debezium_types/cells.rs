@@ -167,7 +167,9 @@ fn mapping(options: &BTreeSet<String>, cells: &[Cell]) -> String {
 /// Whether a message names an option. No message can know the scale of a decimal.
 fn names(message: &str, option: &str) -> bool {
     let (name, value) = option.split_once(" = ").expect(option);
-    message.contains(&format!("{name} = ")) && message.contains(value.split(':').next().unwrap_or(value))
+    let names_option =
+        message.contains(&format!("{name} = ")) || message.contains(&format!("set {name} to "));
+    names_option && message.contains(value.split(':').next().unwrap_or(value))
 }
 
 /// Returns the errors for the events of a cell, or else the warnings for a sample that consists of them.

@@ -254,6 +254,7 @@ impl Scenario {
         let options = [
             self.with(Total, ", columns.n.add = true"),
             self.with(Newer, ", newer = 'v'"),
+            if self.database == Target::Mysql { ", zone = 'UTC'" } else { "" },
             self.with(Debezium, ", format = 'debezium'"),
             self.with(CollectedFields, ", unknown_fields = 'column:extra'"),
             self.with(MergedFields, ", unknown_fields = 'merge:extra'"),
@@ -433,7 +434,8 @@ async fn compare(seed: u64, database: Target, session: &mut Session, url: &str, 
     let setup = scenario.create_table() + &role.map(|role| scenario.grants(dice, role)).unwrap_or_default();
     let context = format!("Seed {seed} has {:?}.", scenario.features);
 
-    let is_pooled = dice.chance(20);
+    // Behind a pooler, the store itself needs PL/pgSQL.
+    let is_pooled = dice.chance(20) && !scenario.has(NoBlocks);
     let mut writers = Vec::new();
     for table in TABLES {
         session.execute(setup.replace(TABLE, table).trim()).await.expect(&context);
