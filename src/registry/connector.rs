@@ -114,6 +114,9 @@ pub(crate) trait AnyConnector: Send + Sync {
     /// The check runs in a transaction that is rolled back.
     async fn holds_rows(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError>;
 
+    /// Returns whether it is certain that writing a topic from its beginning applies no record twice.
+    async fn can_start_over(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError>;
+
     /// Returns what the sink would write for sample records of a topic, without writing anything.
     async fn preview(
         &self,
@@ -292,6 +295,22 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         };
         store.rollback(tx).await;
         holds
+    }
+
+    async fn can_start_over(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError> {
+        if sink.target.lacks_connector() {
+            return Ok(false);
+        }
+
+        let config = self.config_source(sink)()?;
+        let store = (self.stores)(sink, &sink.group, who)?;
+        let mut tx = store.begin(store.connect().await?, K::STATEMENTS).await?;
+        let answer = match K::open(config, &[topic.to_owned()], &mut tx).await {
+            Ok(opened) => opened.can_start_over(&mut tx, topic).await,
+            Err(failed) => Err(failed),
+        };
+        store.rollback(tx).await;
+        answer
     }
 
     async fn preview(

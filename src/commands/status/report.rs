@@ -17,7 +17,6 @@ use crate::exit::{CliError, Exit};
 use crate::output::counted;
 use crate::overview::once::{PolledStores, SingleSnapshot, take_snapshot};
 use crate::overview::snapshot::{GroupKind, PartitionStatus, SinkStatus, StatusProblem};
-use crate::registry::Repetition;
 
 /// One partition. The members that come from its row are null before its first run.
 #[derive(Debug, Serialize)]
@@ -140,14 +139,6 @@ pub(super) enum PartitionSinkOrRelayStatus<'e> {
     Relay(&'e relay::OutboxBacklog),
 }
 
-/// Returns false if the target cannot be inspected. The sink's obstacles then say why.
-async fn is_repetition_harmless(context: &CommandContext, sink: &SinkSection, topic: &str) -> bool {
-    let Ok(connector) = context.registry.connector(sink) else { return false };
-    let inspected = connector.inspect(sink, &[topic.into()], &operator_name()).await;
-
-    sink.target.cluster().is_none() && inspected.is_ok_and(|target| target.repetition == Repetition::Harmless)
-}
-
 /// The status of all sinks.
 #[derive(Debug)]
 pub(super) struct StatusReport {
@@ -222,12 +213,15 @@ impl StatusReport {
 
     /// Adds a command for the topics that wait for a position, if the target shows that it can do no harm.
     async fn suggest_harmless_starts(&mut self, context: &CommandContext, sink: &SinkSection) {
+        let Ok(connector) = context.registry.connector(sink) else { return };
         let is_waiting = |line: &&mut PartitionStatusLine| line.group == sink.group && line.needs_position;
         let mut waiting = Vec::from_iter(self.lines.iter_mut().filter(is_waiting));
 
         for lines in waiting.chunk_by_mut(|one, other| one.topic == other.topic) {
             let topic = &lines[0].topic;
-            if is_repetition_harmless(context, sink, topic).await {
+
+            // A target that cannot be read proves nothing, and is reported among the obstacles.
+            if connector.can_start_over(sink, topic, &operator_name()).await.unwrap_or(false) {
                 let advice = SuggestedCommand::harmless_start(&sink.name, topic);
                 lines.iter_mut().for_each(|line| line.advice = Some(advice.clone()));
             }
