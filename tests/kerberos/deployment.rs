@@ -8,7 +8,7 @@ use std::time::Duration;
 use oncesink_test_support::kafka::{KerberosKafka, Record};
 use oncesink_test_support::kdc::Kdc;
 use oncesink_test_support::postgres::Schema;
-use oncesink_test_support::process::{Launch, program};
+use oncesink_test_support::process::{Launch, Line, program};
 use oncesink_test_support::{Servers, eventually_within};
 use tempfile::TempDir;
 
@@ -52,7 +52,9 @@ impl Deployment {
         fs::write(&kinit, "#!/bin/sh\n: >\"$0.ran\"\n").unwrap();
         fs::set_permissions(kinit, Permissions::from_mode(0o755)).unwrap();
 
-        Self { kafka, kdc, schema, keytab, programs, sent: 0 }
+        let deployment = Self { kafka, kdc, schema, keytab, programs, sent: 0 };
+        deployment.migrate().await;
+        deployment
     }
 
     /// Prepares a command line that has the login in its environment, and no configuration file.
@@ -67,18 +69,41 @@ impl Deployment {
             .env("ONCESINK_KAFKA__SSL__CA__LOCATION", &self.kafka.ca())
     }
 
-    /// Prepares a command line with the configuration file.
+    /// Prepares a command line with the whole configuration.
     pub(crate) fn command(&self, line: &str) -> Launch {
         let config = format!(
-            "kafka.brokers = '{brokers}'\n\
-             http.listen = '127.0.0.1:0'\n\
-             sinks.orders = {{ topics = ['orders'], target = {{ kind = 'postgres', url = '{url}' }} }}\n\
+            "{table_sink}\
              sinks.copy = {{ topics = ['orders'], target = {{ kind = 'kafka', topic = 'copies' }} }}\n\
              relays.outbox = {{ topic = 'events', source = {{ kind = 'postgres', url = '{url}' }} }}\n",
-            brokers = self.kafka.kerberos_address(),
+            table_sink = self.table_sink_config(),
             url = self.schema.url()
         );
         self.without_file(line).file("oncesink.toml", &config)
+    }
+
+    /// Prepares a command line with only the table sink.
+    pub(crate) fn with_one_sink(&self, line: &str) -> Launch {
+        self.without_file(line).file("oncesink.toml", &self.table_sink_config())
+    }
+
+    fn table_sink_config(&self) -> String {
+        format!(
+            "kafka.brokers = '{brokers}'\n\
+             http.listen = '127.0.0.1:0'\n\
+             sinks.orders = {{ topics = ['orders'], target = {{ kind = 'postgres', url = '{url}' }} }}\n",
+            brokers = self.kafka.kerberos_address(),
+            url = self.schema.url()
+        )
+    }
+
+    /// The first login at a broker that has just started may take longer than a command waits.
+    async fn migrate(&self) {
+        let migrate = async || self.command("migrate").run(TIMEOUT).await;
+        let is_unanswered = |line: &Line| line.text.contains("Kafka does not answer");
+
+        let (code, lines) =
+            eventually_within(TIMEOUT, migrate, |(_, lines)| !lines.iter().any(is_unanswered)).await;
+        assert_eq!(code, 0, "migrate: {lines:#?}");
     }
 
     pub(crate) fn has_run_kinit(&self) -> bool {

@@ -20,7 +20,6 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 #[tokio::test(flavor = "multi_thread")]
 async fn every_record_arrives_once_through_renewals_a_kill_and_an_outage_of_the_kdc() {
     let mut deployment = Deployment::start().await;
-    assert_output(deployment.command("migrate"), 0, "").await;
 
     let first = deployment.command("run").start();
     deployment.send_and_verify().await;
@@ -56,7 +55,6 @@ async fn every_record_arrives_once_through_renewals_a_kill_and_an_outage_of_the_
 #[tokio::test(flavor = "multi_thread")]
 async fn every_command_logs_in() {
     let mut deployment = Deployment::start().await;
-    assert_output(deployment.command("migrate"), 0, "").await;
     deployment.send().await;
 
     for line in ["check", "preview orders", "run --until-end", "verify orders", "status"] {
@@ -65,10 +63,11 @@ async fn every_command_logs_in() {
     deployment.verify().await;
 
     let brokers = deployment.kafka.kerberos_address();
-    assert_output(deployment.without_file(&format!("init orders --brokers {brokers}")), 0, "seq").await;
+    assert_output(deployment.without_file(&format!("init orders --brokers {brokers}")), 0, "orders").await;
 
     let monitor = deployment.command("monitor --listen 127.0.0.1:0").start();
-    let has_lag = |scrape: &Scrape| scrape.value("oncesink_lag_records", &[("topic", "orders")]).is_some();
+    let labels = [("group", "oncesink-orders"), ("topic", "orders")];
+    let has_lag = |scrape: &Scrape| scrape.value("oncesink_group_lag_records", &labels).is_some();
     Http::of(&monitor).await.scrape_until(TIMEOUT, has_lag).await;
     assert!(!deployment.has_run_kinit());
 }
@@ -76,12 +75,11 @@ async fn every_command_logs_in() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_ticket_cache_needs_no_keytab() {
     let mut deployment = Deployment::start().await;
-    assert_output(deployment.command("migrate"), 0, "").await;
     deployment.send().await;
 
     let cache = deployment.kdc.fill_ticket_cache("person", &deployment.kdc.add_principal("person"));
     let with_cache =
-        |line| deployment.command(line).env("KRB5_CLIENT_KTNAME", "none").env("KRB5CCNAME", &cache);
+        |line| deployment.with_one_sink(line).env("KRB5_CLIENT_KTNAME", "none").env("KRB5CCNAME", &cache);
     assert_output(with_cache("preview orders"), 0, "").await;
 
     let check = async || format!("{:?}", with_cache("check").run(TIMEOUT).await);
@@ -94,7 +92,6 @@ async fn each_mistake_gives_one_error_with_its_remedy() {
     const SERVICE: &str = "ONCESINK_KAFKA__SASL__KERBEROS__SERVICE__NAME";
 
     let mut deployment = Deployment::start().await;
-    assert_output(deployment.command("migrate"), 0, "").await;
     let outdated = deployment.kdc.add_principal("outdated");
     deployment.kdc.change_key("outdated");
     deployment.kdc.add_principal("web/localhost");
@@ -108,16 +105,22 @@ async fn each_mistake_gives_one_error_with_its_remedy() {
         ("ONCESINK_KAFKA__SECURITY__PROTOCOL", "SSL", "this listener requires Kerberos"),
     ] {
         for line in ["check", "run"] {
-            let output = assert_output(deployment.command(line).env(variable, value), 3, expected).await;
+            let output =
+                assert_output(deployment.with_one_sink(line).env(variable, value), 3, expected).await;
             assert_eq!(output.matches(expected).count(), 1, "{output}");
             assert!(!output.contains("GSSAPI Error"), "{output}");
         }
     }
 
     deployment.kdc.freeze();
-    assert_output(deployment.command("check"), 3, "Also check that the Kerberos KDC answers").await;
+    assert_output(deployment.with_one_sink("check"), 3, "Also check that the Kerberos KDC answers").await;
+
+    // At the KDC's usual address, the socket that reserves its port swallows the client's UDP requests.
     deployment.kdc.kill9();
-    let output = assert_output(deployment.command("check"), 3, "Check that the KDC is running").await;
+    let realm = std::fs::read_to_string(deployment.kdc.client_config()).unwrap();
+    let check = deployment.with_one_sink("check").file("krb5.conf", &realm.replace("127.0.0.1", "127.0.0.2"));
+    let output =
+        assert_output(check.env("KRB5_CONFIG", "krb5.conf"), 3, "Check that the KDC is running").await;
     assert!(!output.contains("Check brokers"), "{output}");
 }
 
