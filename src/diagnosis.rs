@@ -217,8 +217,8 @@ impl fmt::Display for PartitionState {
 pub(crate) struct SuggestedCommand {
     pub(crate) purpose: String,
     pub(crate) command: String,
-    /// What the command loses, if its purpose does not say so. People are shown such a command after the others,
-    /// whereas the order in JSON stays as scripts know it.
+    /// What the command loses, if its purpose does not say so. People are shown such a command after the
+    /// others, whereas the order in JSON stays as scripts know it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) cost: Option<String>,
     /// Set if the command resumes one partition.

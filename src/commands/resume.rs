@@ -167,7 +167,8 @@ async fn expired(
     Ok(expired.collect())
 }
 
-/// Returns the state of each topic whose rows name an offset to reset to, which a recreation makes meaningless.
+/// Returns the state of each topic whose rows name an offset to reset to, which a recreation makes
+/// meaningless.
 async fn topics_with_stored_advice(context: &CommandContext, rows: &[StatusRow]) -> Vec<TopicFacts> {
     let names_offset = |row: &&StatusRow| {
         let kind = HaltKind::of(row.state.as_deref(), row.state_reason.as_deref());

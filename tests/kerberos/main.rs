@@ -1,5 +1,5 @@
-//! Logins with Kerberos, against a real KDC and a real broker. `scripts/kerberos` runs these tests, and names a
-//! command with the feature `kerberos` in `ONCESINK_TEST_COMMAND`.
+//! Logins with Kerberos, against a real KDC and a real broker. `scripts/kerberos` runs these tests, and names
+//! a command with the feature `kerberos` in `ONCESINK_TEST_COMMAND`.
 
 // A test's helper functions may panic, like the test itself.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]

@@ -1,7 +1,7 @@
 //! Measures ordinary change streams into tables of 100,000 rows that have a timestamp trigger.
 //!
-//! Invariant: each side has a table of its own, and gets the same records. The tables must be equal in the end.
-//! The startup of a command is not measured.
+//! Invariant: each side has a table of its own, and gets the same records. The tables must be equal in the
+//! end. The startup of a command is not measured.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -205,8 +205,8 @@ impl<'c> ResetPlan<'c> {
         deletion.run(self.context, self.arguments, &request, moves, &planned.ends, prompt).await
     }
 
-    /// Resets the offsets of a place. If a custom sink has committed since its target was checked, this asks it
-    /// again whether the target has rows, and the refusal stands only if it has.
+    /// Resets the offsets of a place. If a custom sink has committed since its target was checked, this asks
+    /// it again whether the target has rows, and the refusal stands only if it has.
     async fn move_offsets_and_recheck(&self, planned: &PlannedReset) -> Result<ResetOutcome, CommandError> {
         if planned.repetition != Repetition::Unknown {
             return self.move_offsets(planned, &planned.guards).await;
@@ -229,7 +229,8 @@ impl<'c> ResetPlan<'c> {
             }
         }
 
-        // The sink commits faster than it can be asked, and none of those commits has left rows that it reports.
+        // The sink commits faster than it can be asked, and none of those commits has left rows that it
+        // reports.
         guards.allow_any_offset();
         self.move_offsets(planned, &guards).await
     }

@@ -1,6 +1,7 @@
 //! Follows the advice for times until a value fits its column, and compares what is stored.
 //!
-//! The user in these tests knows only the value and its time zone, and takes everything else from the messages.
+//! The user in these tests knows only the value and its time zone, and takes everything else from the
+//! messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 

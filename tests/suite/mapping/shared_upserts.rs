@@ -178,7 +178,8 @@ async fn a_rare_field_does_not_change_the_statement_on_postgres() {
     assert_eq!(fixture.query("SELECT count(DISTINCT query), sum(c) FROM t WHERE ext > 10").await, "1 3");
 }
 
-/// The trigger shows whether the statement has numbered its rows, which is slow. The second default is a text.
+/// The trigger shows whether the statement has numbered its rows, which is slow. The second default is a
+/// text.
 #[tokio::test]
 async fn rows_are_numbered_only_if_an_omitted_column_may_not_be_null_on_mysql() {
     const NOTE_NUMBER: &str =

@@ -1,4 +1,5 @@
-//! Starts an MIT Kerberos KDC on loopback, with a realm of its own. Its `krb5.conf` turns off all DNS lookups.
+//! Starts an MIT Kerberos KDC on loopback, with a realm of its own. Its `krb5.conf` turns off all DNS
+//! lookups.
 
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, TcpStream};

@@ -29,7 +29,8 @@ pub(crate) fn kept_columns(step: &Step<'_>) -> Vec<usize> {
         return Vec::new();
     }
 
-    // Some unique indexes and foreign keys are checked at the end of a statement, and would see the later rows.
+    // Some unique indexes and foreign keys are checked at the end of a statement, and would see the later
+    // rows.
     if lookup::order_of_updates_matters(step.table_changes, &stored) || would_lock_more_rows(step) {
         return Vec::new();
     }
@@ -39,8 +40,8 @@ pub(crate) fn kept_columns(step: &Step<'_>) -> Vec<usize> {
     ever_kept.iter().copied().filter(|column| step.may_keep(*column)).collect()
 }
 
-/// Returns whether a row has nothing but its key. By itself, it locks no existing row, whereas a shared upsert
-/// locks all. With a timestamp trigger, a batch of single rows locks them all in advance.
+/// Returns whether a row has nothing but its key. By itself, it locks no existing row, whereas a shared
+/// upsert locks all. With a timestamp trigger, a batch of single rows locks them all in advance.
 fn would_lock_more_rows(step: &Step<'_>) -> bool {
     let TableChanges { table, key, .. } = step.table_changes;
     let has_only_key = |row: &StepRow<'_>| row.group.columns.iter().all(|column| key.contains(column));

@@ -180,8 +180,8 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// `into_rows = "accept"`. Whatever this returns, a first start is refused if another consumer group has
     /// written the topic to the same [`target`](Sink::target).
     ///
-    /// `reset` also asks before it moves offsets back, and again if the sink commits in the meantime. Implement
-    /// this method unless writing a record twice is harmless.
+    /// `reset` also asks before it moves offsets back, and again if the sink commits in the meantime.
+    /// Implement this method unless writing a record twice is harmless.
     ///
     /// # Errors
     ///
@@ -191,8 +191,8 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Ok(false)
     }
 
-    /// Returns whether [`holds_rows`](Sink::holds_rows) concludes its answer from the stored offsets, so that a
-    /// message must not claim that the target has rows.
+    /// Returns whether [`holds_rows`](Sink::holds_rows) concludes its answer from the stored offsets, so that
+    /// a message must not claim that the target has rows.
     #[doc(hidden)]
     fn infers_rows(&self, topic: &str) -> bool {
         let _ = topic;

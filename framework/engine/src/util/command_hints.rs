@@ -72,8 +72,8 @@ pub fn migrate_advice() -> String {
     )
 }
 
-/// Returns the advice for a topic without stored offsets. It names no command, because the one for a first start
-/// would repeat every record after a loss.
+/// Returns the advice for a topic without stored offsets. It names no command, because the one for a first
+/// start would repeat every record after a loss.
 #[doc(hidden)]
 pub fn position_advice() -> String {
     format!("To give it a position, at a first start or after a loss, see {RECOVERING_OFFSETS}")

@@ -26,8 +26,8 @@ use crate::value::{self, ColumnReadOptions, TIMESTAMP_UNITS, Value};
 /// The number of columns for which one message has advice. `check` prints the advice for all of them.
 const ADVISED_COLUMNS_MAX: usize = 3;
 
-/// The label before the advice that this module appends to a message. [`without_advice`] cuts there, so a test
-/// ensures that no other message has it.
+/// The label before the advice that this module appends to a message. [`without_advice`] cuts there, so a
+/// test ensures that no other message has it.
 const ADVICE_LABEL: &str = ". Remedy:";
 
 const NULL_MARKER: &str = "read a marker for a missing value as NULL, name it in the mapping, as in null = \"NA\", which also \
@@ -227,8 +227,8 @@ impl<T: Table> RowStep<'_, '_, T> {
         Some(ColumnAdvice { widening, options: [option].into(), conversion })
     }
 
-    /// Returns the advice for a date column whose value is a time other than midnight. It names the zone and the
-    /// unit, because the wrong one would give another day without an error.
+    /// Returns the advice for a date column whose value is a time other than midnight. It names the zone and
+    /// the unit, because the wrong one would give another day without an error.
     fn advice_for_date(
         &self,
         row: &RowBuilder<'_>,

@@ -1,7 +1,7 @@
 //! Advises on where a key column should come from: the record key or the value.
 //!
-//! Many topics are keyed by something other than the row, as orders are by their customer. Only the user knows
-//! whether that is so.
+//! Many topics are keyed by something other than the row, as orders are by their customer. Only the user
+//! knows whether that is so.
 //!
 //! Invariant: each remedy names all the options that it needs, so that it does not lead to a refusal with the
 //! opposite advice. A remedy that takes the record key says that it merges records.
@@ -47,8 +47,8 @@ impl<T: Table> Mapping<T> {
         options.join(" and ")
     }
 
-    /// Returns both remedies for a key column that comes from the record key, while the value has a field for it.
-    /// `key_path` is the field path that the column needs, unless it already has one.
+    /// Returns both remedies for a key column that comes from the record key, while the value has a field for
+    /// it. `key_path` is the field path that the column needs, unless it already has one.
     pub(super) fn choice_of_key(&self, column: usize, field: &str, key_path: Option<&str>) -> String {
         let name = &self.table.columns()[column].name;
         let entry = key_path.map(|path| format!("columns.{name} = {} and ", names::field(path)));

@@ -7,7 +7,8 @@ use oncesink_engine::Reason;
 
 use super::{ConversionError, Decimal, decimal, number};
 
-/// Lists the units of a timestamp for a message. It gives their sizes, because any unit would accept the number.
+/// Lists the units of a timestamp for a message. It gives their sizes, because any unit would accept the
+/// number.
 pub(crate) const TIMESTAMP_UNITS: &str =
     "\"epoch-s\" for about 10 digits, \"epoch-ms\" for 13, \"epoch-us\" for 16, \"epoch-ns\" for 19";
 /// The same list for a time of day.

@@ -1,8 +1,8 @@
 //! Upserts that mix omitted fields with explicit nulls leave the same rows with any batch boundaries, and
 //! their generated IDs have the same order.
 //!
-//! Each seed creates two equal tables. `batched` gets whole batches, and `single` gets one record at a time, as
-//! with `batch.rows = 1`. Both must equal a reference in memory. Each [`Feature`] is rare, because most of
+//! Each seed creates two equal tables. `batched` gets whole batches, and `single` gets one record at a time,
+//! as with `batch.rows = 1`. Both must equal a reference in memory. Each [`Feature`] is rare, because most of
 //! them keep some rows from sharing a statement.
 
 use std::collections::BTreeMap;

@@ -59,8 +59,8 @@ impl ResetGuards {
         self.partition_count.filter(|_| recorded.is_none_or(|count| count == 0))
     }
 
-    /// Lets each partition that may move back do so from its offset in `rows`, which must be those of one topic.
-    /// Returns whether any of them had been judged at another offset.
+    /// Lets each partition that may move back do so from its offset in `rows`, which must be those of one
+    /// topic. Returns whether any of them had been judged at another offset.
     pub fn renew<'r>(&mut self, rows: impl IntoIterator<Item = &'r StatusRow>) -> bool {
         let mut has_moved = false;
         for row in rows {

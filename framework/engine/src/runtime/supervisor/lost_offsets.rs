@@ -155,8 +155,8 @@ impl LostOffsetsGuard {
     }
 }
 
-/// Says how to give a position to topics that have none. The command is named only if writing all their records
-/// `is_harmless`.
+/// Says how to give a position to topics that have none. The command is named only if writing all their
+/// records `is_harmless`.
 pub(super) fn advice(sink: &str, held: &HeldTopics, is_harmless: bool) -> String {
     if !is_harmless {
         return position_advice();

@@ -3,8 +3,9 @@
 //! Only the reset of a single partition can name the offset that it replaces. A topic is therefore reset one
 //! partition at a time, unless offset rows must be added or removed.
 //!
-//! Invariant: a reset that the command may repeat is never refused halfway, because its first partitions would
-//! then move back twice. Its refusal is decided from offsets that are read just before the store locks them.
+//! Invariant: a reset that the command may repeat is never refused halfway, because its first partitions
+//! would then move back twice. Its refusal is decided from offsets that are read just before the store locks
+//! them.
 
 use super::OperableStore;
 use crate::model::record::TopicPartition;

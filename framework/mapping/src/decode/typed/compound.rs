@@ -213,7 +213,8 @@ impl<'b> ValueDeserializer<'_, 'b> {
         match (only_field.filter(|(name, _)| full_name.is_none() || variants.contains(name)), full_name) {
             (Some((name, value)), _) => {
                 let is_known = variants.contains(&name);
-                // The only field of a branch of an Avro union is no unknown type. Its record may have a variant.
+                // The only field of a branch of an Avro union is no unknown type. Its record may have a
+                // variant.
                 let needs_null = is_known || self.lacks_type_name();
                 let variant = VariantReader { name, content: self.part(value)?, needs_null };
                 visitor
@@ -290,8 +291,8 @@ impl<'de> MapAccess<'de> for EntryReader<'_, '_> {
 struct VariantReader<'e, 'b> {
     name: &'b str,
     content: ValueDeserializer<'e, 'b>,
-    /// Whether a unit variant accepts only null. It ignores the content of an unknown type, and that of a type
-    /// which the schema names.
+    /// Whether a unit variant accepts only null. It ignores the content of an unknown type, and that of a
+    /// type which the schema names.
     needs_null: bool,
 }
 

@@ -87,7 +87,8 @@ fn with_advice(description: String, config: &ClientConfig) -> String {
     description
 }
 
-/// Returns a copy of the configuration without the options that this module handles, and with `kinit` turned off.
+/// Returns a copy of the configuration without the options that this module handles, and with `kinit` turned
+/// off.
 pub(super) fn for_librdkafka(config: &ClientConfig) -> ClientConfig {
     let mut config = config.clone();
     for key in KEYS {

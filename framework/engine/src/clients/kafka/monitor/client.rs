@@ -186,8 +186,8 @@ impl MonitorState {
         }
     }
 
-    /// Describes the error of a first request together with its fix. If the client has no token or ticket to log
-    /// in with, that is the cause, and the address of the brokers is not to blame.
+    /// Describes the error of a first request together with its fix. If the client has no token or ticket to
+    /// log in with, that is the cause, and the address of the brokers is not to blame.
     pub(super) fn with_remedy(&self, error: &MonitorError, brokers: &str) -> String {
         let general = error.with_remedy(brokers);
         if !matches!(error, MonitorError::Transient(_)) {

@@ -143,7 +143,8 @@ impl<S: Store> UntilEnd<S> {
         }
     }
 
-    /// Records a request to stop. This must precede the release of the partitions, which forgets their claims.
+    /// Records a request to stop. This must precede the release of the partitions, which forgets their
+    /// claims.
     pub(super) fn on_interrupted(&mut self, partitions: &PartitionMachine, is_joined: bool) {
         // An offset that is below its end now can get there only by a commit of this log's records.
         let is_conclusive = |(place, end): (&TopicPartition, &i64)| {
@@ -155,7 +156,8 @@ impl<S: Store> UntilEnd<S> {
         self.trusts_last_offsets = Some(has_all_topics && self.ends.iter().all(is_conclusive));
     }
 
-    /// Returns whether an interrupted run is certain to have reached every end. Its writers must have drained.
+    /// Returns whether an interrupted run is certain to have reached every end. Its writers must have
+    /// drained.
     pub(super) async fn is_interrupted_at_end(&self) -> bool {
         if self.trusts_last_offsets != Some(true) {
             return false;
