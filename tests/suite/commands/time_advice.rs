@@ -70,7 +70,7 @@ impl Attempt {
         if unit == "epoch-days" && message.contains(r#"in a date column, "epoch-days""#) {
             self.column_type = "date";
         }
-        self.set(if message.contains("set the option as") { "columns.c.as" } else { "times" }, &unit);
+        self.set(if message.contains(r#"set as = "UNIT""#) { "columns.c.as" } else { "times" }, &unit);
     }
 }
 

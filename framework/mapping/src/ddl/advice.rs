@@ -204,8 +204,8 @@ impl<T: Table> RowStep<'_, '_, T> {
             (Class::Bytes, Reason::WrongType) => return None,
             _ if converter.is_moment() && is_zero_date(json::parse_value(raw)) => Some(ZERO_DATES.to_owned()),
             _ if is_unreadable_time && is_count && raw.starts_with('"') => Some(format!(
-                "read the quoted number for {name}, set the option {}",
-                value::unit_advice(converter.class == Class::TimeOfDay)
+                "read the quoted number, {}",
+                value::unit_advice(name, converter.class == Class::TimeOfDay)
             )),
             _ if is_unreadable_time && has_digits && raw.starts_with('"') => {
                 set("read another format", "time_format = \"...\"")

@@ -15,14 +15,16 @@ pub(crate) const TIMESTAMP_UNITS: &str =
 pub(crate) const TIME_OF_DAY_UNITS: &str =
     "\"epoch-s\" for about 5 digits, \"epoch-ms\" for 8, \"epoch-us\" for 11, \"epoch-ns\" for 14";
 
-/// Returns the advice for a number whose meaning no option gives. It follows the words "set the option".
+/// Returns the advice for a number in `column` whose meaning no option gives.
 #[cold]
-pub(crate) fn unit_advice(is_time_of_day: bool) -> String {
+pub(crate) fn unit_advice(column: &str, is_time_of_day: bool) -> String {
+    let option = format!("set as = \"UNIT\" for {column}");
     if is_time_of_day {
-        return format!("as to its unit: {TIME_OF_DAY_UNITS}");
+        return format!("{option}: {TIME_OF_DAY_UNITS}");
     }
+
     format!(
-        "as to its unit: {TIMESTAMP_UNITS}, or, in a date column, \"epoch-days\" for up to 5; a date such as \
+        "{option}: {TIMESTAMP_UNITS}, or, in a date column, \"epoch-days\" for up to 5; a date such as \
          20261130 needs time_format instead"
     )
 }

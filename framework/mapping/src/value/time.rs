@@ -261,7 +261,7 @@ fn epoch_unit(
         (None, Some(b'"')) => Ok(None),
         (None, Some(b'-' | b'0'..=b'9')) => Err(ConversionError::new(
             Reason::WrongType,
-            format!("a number (set the option {})", epoch::unit_advice(is_time_of_day)),
+            format!("a number ({})", epoch::unit_advice("the column", is_time_of_day)),
         )),
         (None, Some(b'[')) => Err(ConversionError::new(
             Reason::WrongType,
