@@ -142,6 +142,26 @@ impl<S: OperableStore, K: Sink<S>> TypedConnector<S, K> {
         let parse = move || section.sink_config().map_err(|error| Failure::configuration(error.to_string()));
         self.config.clone().unwrap_or_else(|| Arc::new(parse))
     }
+
+    /// Opens the sink for these topics in a new transaction, which the caller must roll back.
+    async fn open(
+        &self,
+        sink: &SinkSection,
+        topics: &[String],
+        who: &str,
+    ) -> Result<(S, S::Tx, K), SinkError> {
+        let config = self.config_source(sink)()?;
+        let store = (self.stores)(sink, &sink.group, who)?;
+        let mut tx = store.begin(store.connect().await?, K::STATEMENTS).await?;
+
+        match K::open(config, topics, &mut tx).await {
+            Ok(opened) => Ok((store, tx, opened)),
+            Err(failed) => {
+                store.rollback(tx).await;
+                Err(failed)
+            }
+        }
+    }
 }
 
 #[async_trait]
@@ -246,14 +266,9 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
             });
         }
 
-        let config = self.config_source(sink)()?;
-        let store = (self.stores)(sink, &sink.group, who)?;
-        let session = store.connect().await?;
-        let mut tx = store.begin(session, K::STATEMENTS).await?;
         let names: Vec<String> = topics.iter().map(|topic| topic.to_string()).collect();
-        let opened = K::open(config, &names, &mut tx).await;
+        let (store, tx, opened) = self.open(sink, &names, who).await?;
         store.rollback(tx).await;
-        let opened = opened?;
 
         let targets = Vec::from_iter(topics.iter().map(|topic| (Arc::clone(topic), opened.target(topic))));
         let sharing = if K::IS_BUILT_IN { store.session_sharing() } else { SessionSharing::Writer };
@@ -281,17 +296,12 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         if sink.target.lacks_connector() || self.config.is_some() {
             return Ok(true);
         }
-        let config = self.config_source(sink)()?;
-        let store = (self.stores)(sink, &sink.group, who)?;
-        let session = store.connect().await?;
-        let mut tx = store.begin(session, K::STATEMENTS).await?;
-        let holds = match K::open(config, &[topic.to_owned()], &mut tx).await {
-            Ok(opened) => match store.may_begin(&opened.target(topic)).await {
-                Ok(()) => opened.holds_rows(&mut tx, topic).await,
-                Err(failure) if failure.class == oncesink::Class::Fatal => Ok(true),
-                Err(failure) => Err(failure.into()),
-            },
-            Err(failed) => Err(failed),
+
+        let (store, mut tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
+        let holds = match store.may_begin(&opened.target(topic)).await {
+            Ok(()) => opened.holds_rows(&mut tx, topic).await,
+            Err(failure) if failure.class == oncesink::Class::Fatal => Ok(true),
+            Err(failure) => Err(failure.into()),
         };
         store.rollback(tx).await;
         holds
@@ -302,13 +312,8 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
             return Ok(false);
         }
 
-        let config = self.config_source(sink)()?;
-        let store = (self.stores)(sink, &sink.group, who)?;
-        let mut tx = store.begin(store.connect().await?, K::STATEMENTS).await?;
-        let answer = match K::open(config, &[topic.to_owned()], &mut tx).await {
-            Ok(opened) => opened.can_start_over(&mut tx, topic).await,
-            Err(failed) => Err(failed),
-        };
+        let (store, mut tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
+        let answer = opened.can_start_over(&mut tx, topic).await;
         store.rollback(tx).await;
         answer
     }
@@ -320,13 +325,9 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         topic: &str,
         sampled: &SampledRecords<'_>,
     ) -> Result<TopicPreview, SinkError> {
-        let config = self.config_source(sink)()?;
-        let store = (self.stores)(sink, &sink.group, who)?;
-        let session = store.connect().await?;
-        let mut tx = store.begin(session, K::STATEMENTS).await?;
-        let opened = K::open(config, &[topic.to_owned()], &mut tx).await;
+        let (store, tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
         store.rollback(tx).await;
-        let opened = opened?;
+
         sink.schemas.answer(&sampled.records, || previewed::<S, K>(&opened, sink, topic, sampled)).await?
     }
 }
