@@ -26,12 +26,15 @@ pub(crate) fn rows_of_next(left: usize, variables: usize, limit: usize) -> usize
     [most].into_iter().chain(ROWS_LEFT).find(|rows| *rows <= left && *rows <= most).unwrap_or(0)
 }
 
-/// Returns an INSERT for `rows` rows. The mode decides what happens if a key already exists. NULL in a `kept`
-/// column then leaves the stored value unchanged.
-pub(crate) fn insert(table_changes: &TableChanges, columns: &[usize], kept: &[usize], rows: usize) -> String {
-    let TableChanges { table, mode, changes, .. } = table_changes;
-    let merge = changes.merge();
-
+/// Returns an INSERT for `rows` rows. The mode decides what happens if a key already exists.
+pub(crate) fn insert(
+    table: &Table,
+    mode: Mode,
+    key: &[usize],
+    merge: &MergeRules,
+    columns: &[usize],
+    rows: usize,
+) -> String {
     let mut sql = format!("INSERT INTO {}", table.sql());
     match (columns, mode) {
         ([], Mode::Insert) => sql.push_str(" DEFAULT VALUES"),
@@ -48,8 +51,8 @@ pub(crate) fn insert(table_changes: &TableChanges, columns: &[usize], kept: &[us
         }
     }
 
-    if *mode != Mode::Insert {
-        on_conflict(table_changes, columns, kept, &mut sql);
+    if mode != Mode::Insert {
+        on_conflict(table, mode, key, merge, columns, &mut sql);
     }
     sql
 }
@@ -66,10 +69,14 @@ fn default_row(table: &Table, sql: &mut String) {
     let _ = write!(sql, " ({}) VALUES (({default}))", quote::list(table.names(&named)));
 }
 
-fn on_conflict(table_changes: &TableChanges, columns: &[usize], kept: &[usize], sql: &mut String) {
-    let TableChanges { table, mode, key, changes, .. } = table_changes;
-    let merge = changes.merge();
-
+fn on_conflict(
+    table: &Table,
+    mode: Mode,
+    key: &[usize],
+    merge: &MergeRules,
+    columns: &[usize],
+    sql: &mut String,
+) {
     sql.push_str(" ON CONFLICT");
     if !key.is_empty() {
         let _ = write!(sql, " ({})", quote::list(table.names(key)));
@@ -85,23 +92,13 @@ fn on_conflict(table_changes: &TableChanges, columns: &[usize], kept: &[usize], 
     }
 
     let (row, new) = (quote::identifier(&table.name), |column| format!("excluded.{}", name(table, column)));
-    let new_or_stored = |column| {
-        let stored = format!("{row}.{}", name(table, column));
-        if kept.contains(&column) { format!("COALESCE({}, {stored})", new(column)) } else { new(column) }
-    };
-    let set = changed.iter().map(|column| assignment(table, merge, *column, &row, &new_or_stored(*column)));
+    let set = changed.iter().map(|column| assignment(table, merge, *column, &row, &new(*column)));
     let _ = write!(sql, " DO UPDATE SET {}", set.collect::<Vec<_>>().join(", "));
     sql.extend(
         merge
             .version_among(columns)
             .map(|version| format!(" WHERE {}", not_older(table, version, &row, &new(version)))),
     );
-
-    // A row with nothing but its key must not fire update triggers. A version is never kept.
-    if changed == kept {
-        let values = Vec::from_iter(kept.iter().map(|column| new(*column))).join(", ");
-        let _ = write!(sql, " WHERE ({values}) IS NOT ({})", vec!["NULL"; kept.len()].join(", "));
-    }
 }
 
 fn name(table: &Table, column: usize) -> String {

@@ -5,9 +5,7 @@
 //! writes. This module keeps no state between batches.
 
 use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
-use oncesink_sql::internal::sink::{
-    Findings, MissingRow, Operation, Run, Search, Step, StepRow, share_upserts,
-};
+use oncesink_sql::internal::sink::{Findings, MissingRow, Operation, Run, Search, Step, StepRow};
 use oncesink_sql::plan::{Mode, Table as _, TopicMappings};
 use sqlx::sqlite::SqliteArguments;
 use sqlx::{Arguments, Executor, Row};
@@ -126,11 +124,7 @@ struct StepWriter<'w> {
 impl StepWriter<'_> {
     async fn write_all(&mut self) -> Result<(), SinkError> {
         let step = self.step;
-        let table = &*step.table_changes.table;
-        let mut kept = step.columns_to_keep();
-        kept.retain(|column| table.can_keep(*column));
-
-        for run in share_upserts(step.runs(|column| table.defaults_to_null(column)), &kept) {
+        for run in step.runs(|column| step.table_changes.table.defaults.get(column) == Some(&None)) {
             self.write(&run).await?;
         }
         Ok(())
@@ -147,14 +141,12 @@ impl StepWriter<'_> {
         // Only an INSERT writes its rows in the order in which they are listed.
         let is_row_by_row = operation == Operation::Custom || (is_ordered && operation != Operation::Insert);
         for rows in run.rows.chunks(if is_row_by_row { 1 } else { usize::MAX }) {
-            self.write_together(run, rows).await?;
+            self.write_together(rows, &run.columns).await?;
         }
         Ok(())
     }
 
-    /// Writes these rows of a run.
-    async fn write_together(&mut self, run: &Run<'_, Table>, rows: &[StepRow<'_>]) -> Result<(), SinkError> {
-        let columns = &run.columns[..];
+    async fn write_together(&mut self, rows: &[StepRow<'_>], columns: &[usize]) -> Result<(), SinkError> {
         let TableChanges { table, mode, key, changes, .. } = self.step.table_changes;
         let merge = changes.merge();
         let update = |rows| statement::update(table, key, merge, columns, rows);
@@ -182,9 +174,9 @@ impl StepWriter<'_> {
                 if *mode == Mode::Upsert && absent.len() < rows.len() {
                     self.execute(rows, columns, update).await?;
                 }
-                self.insert(run, &absent).await?;
+                self.insert(&absent, columns).await?;
             }
-            Operation::Insert => self.insert(run, rows).await?,
+            Operation::Insert => self.insert(rows, columns).await?,
             Operation::Custom => {
                 let matched =
                     self.execute(rows, columns, |_| table.statement.as_ref().map(custom_sql::text)).await?;
@@ -196,11 +188,11 @@ impl StepWriter<'_> {
         Ok(())
     }
 
-    async fn insert(&mut self, run: &Run<'_, Table>, rows: &[StepRow<'_>]) -> Result<(), SinkError> {
-        let table_changes = self.step.table_changes;
-        let merge = table_changes.changes.merge();
-        let stored = merge.stored_columns(&run.columns);
-        let text = |rows| Some(statement::insert(table_changes, &stored, &run.kept, rows));
+    async fn insert(&mut self, rows: &[StepRow<'_>], columns: &[usize]) -> Result<(), SinkError> {
+        let TableChanges { table, mode, key, changes, .. } = self.step.table_changes;
+        let merge = changes.merge();
+        let stored = merge.stored_columns(columns);
+        let text = |rows| Some(statement::insert(table, *mode, key, merge, &stored, rows));
         self.execute(rows, &merge.bound_columns(&stored), text).await.map(drop)
     }
 

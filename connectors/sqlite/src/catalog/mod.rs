@@ -80,17 +80,6 @@ impl Table {
         self.kinds.get(column).copied().flatten()
     }
 
-    /// Returns whether NULL in a new row is the same as omitting the column.
-    pub(crate) fn defaults_to_null(&self, column: usize) -> bool {
-        self.defaults.get(column) == Some(&None)
-    }
-
-    /// Returns whether an upsert can send NULL for an omitted column, and then assign the stored value. That
-    /// would check a foreign key again, which an old row may violate.
-    pub(crate) fn can_keep(&self, column: usize) -> bool {
-        self.defaults_to_null(column) && !self.columns[column].not_null && self.behaviour.parents.is_empty()
-    }
-
     /// Returns the names of these columns.
     pub(crate) fn names<'t>(&'t self, columns: &'t [usize]) -> impl Iterator<Item = &'t str> + 't {
         columns.iter().filter_map(|index| self.columns.get(*index)).map(|column| column.name.as_str())

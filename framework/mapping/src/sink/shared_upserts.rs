@@ -8,7 +8,8 @@
 //! - A shared run has the effect of the runs that it joins. It has their rows in the same order.
 //! - No row of a shared run sets a kept column to NULL, and no key occurs twice in it.
 //!
-//! This module has the conditions that hold on every database. A connector adds its own.
+//! This module has the conditions that follow from the mapping and the table's behaviour. The Postgres
+//! connector adds its own. SQLite does not share upserts, because that would save only a tenth of its time.
 
 use std::collections::HashSet;
 
