@@ -141,7 +141,7 @@ impl<'p> SqlBuilder<'p> {
     /// tells the assignments what it sets.
     fn values(&mut self, rows: &[StepRow<'p>], columns: &[usize], ids: Option<&ProposedIds>) {
         let table_changes = self.table_changes;
-        let numbered = table_changes.key.first().filter(|_| needs_row_numbers(table_changes, rows, columns));
+        let numbered = table_changes.key.first().filter(|_| needs_row_numbers(table_changes, rows));
         self.push("VALUES ");
         self.list(",", rows.iter().zip(1..), |sql, (row, number): (_, usize)| {
             let mut cells = row.group.columns.iter().zip(row.group.cells(row.index)).peekable();
@@ -164,22 +164,15 @@ impl<'p> SqlBuilder<'p> {
     }
 }
 
-/// Returns the columns that only some of the rows set.
-fn optional_columns(table_changes: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> Vec<usize> {
-    let samples = Vec::from_iter(rows.chunk_by(StepRow::has_same_columns).map(|alike| alike[0]));
-    let is_omitted = |column: &usize| samples.iter().any(|row| !row.sets(table_changes, *column));
-    columns.iter().copied().filter(is_omitted).collect()
-}
-
 /// Returns whether an upsert must number its rows to know which columns each one sets. That costs MySQL
 /// several times as much, and is not needed if a row proposes NULL for exactly the columns that it omits.
-fn needs_row_numbers(table_changes: &TableChanges, rows: &[StepRow<'_>], columns: &[usize]) -> bool {
+fn needs_row_numbers(table_changes: &TableChanges, rows: &[StepRow<'_>]) -> bool {
     if table_changes.mode != Mode::Upsert {
         return false;
     }
 
     let table = &*table_changes.table;
-    let optional = optional_columns(table_changes, rows, columns);
+    let optional = table_changes.optional_columns(rows);
     let is_null_if_omitted = |column: &usize| {
         table.omissions.defaults_to_null(*column)
             && table_changes.changes.merge().expression(*column).is_none()
@@ -223,8 +216,8 @@ fn assignments(
 
     let version = merge.version_among(columns);
     changed.sort_by_key(|column| Some(*column) != version.filter(|version| is_text(table, *version)));
-    let optional = optional_columns(table_changes, rows, columns);
-    let has_row_numbers = needs_row_numbers(table_changes, rows, columns);
+    let optional = table_changes.optional_columns(rows);
+    let has_row_numbers = needs_row_numbers(table_changes, rows);
     let all = changed.iter().map(|column| {
         let mut conditions = std::mem::take(&mut guards);
         if optional.contains(column) && !has_row_numbers {

@@ -36,6 +36,15 @@ impl<T: Table> TableChanges<T> {
         (0..is_set.len()).filter(|column| is_set[*column]).collect()
     }
 
+    /// Returns the columns that only some of the rows set, in ascending order.
+    pub fn optional_columns(&self, rows: &[StepRow<'_>]) -> Vec<usize> {
+        let samples = Vec::from_iter(rows.chunk_by(StepRow::has_same_columns).map(|alike| alike[0]));
+
+        let mut columns = self.all_columns(&samples);
+        columns.retain(|column| samples.iter().any(|row| !row.sets(self, *column)));
+        columns
+    }
+
     /// Splits rows where they cannot share a statement. `may_omit` says whether a statement can name a column
     /// although some of its rows do not set it.
     pub fn compatible_runs<'r, 'p>(

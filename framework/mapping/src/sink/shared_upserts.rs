@@ -14,7 +14,7 @@
 use std::collections::HashSet;
 
 use super::runs::Run;
-use super::steps::{Operation, Step, StepRow};
+use super::steps::{Operation, Step};
 use crate::table::column::Table;
 use crate::table::mode::Mode;
 use crate::table::trigger::Trigger;
@@ -26,11 +26,8 @@ impl<T: Table> Step<'_, T> {
             return Vec::new();
         }
 
-        let samples = Vec::from_iter(self.rows.chunk_by(StepRow::has_same_columns).map(|alike| alike[0]));
-        let is_omitted = |column: usize| samples.iter().any(|row| !row.sets(self.table_changes, column));
-
-        let mut columns = self.table_changes.all_columns(&samples);
-        columns.retain(|column| is_omitted(*column) && self.may_keep(*column));
+        let mut columns = self.table_changes.optional_columns(&self.rows);
+        columns.retain(|column| self.may_keep(*column));
         columns
     }
 
