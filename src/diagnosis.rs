@@ -13,7 +13,7 @@ use std::time::Duration;
 use oncesink::internal::command_hints::{RECOVERING_OFFSETS, position_advice};
 use oncesink::internal::custom_sink::stray_commit;
 use oncesink::internal::kafka::{GroupMembers, PartitionBounds, TopicState};
-use oncesink::internal::store::halts::{HaltKind, IF_RENAMED, NeededReset, SKIP_EXPIRED};
+use oncesink::internal::store::halts::{HARMLESS_START, HaltKind, IF_RENAMED, NeededReset, SKIP_EXPIRED};
 use oncesink::internal::store::pauses::{PauseScope, Pauses};
 use oncesink::internal::store::{StoredState, waits_at_record};
 use oncesink::store::operator_rules::{LockedRow, StatusRow};
@@ -240,8 +240,8 @@ impl SuggestedCommand {
 
     /// Returns the first start of a topic whose target is not harmed by repeated records.
     pub(crate) fn harmless_start(sink: &str, topic: &str) -> Self {
-        let purpose = "To write every record that Kafka has, which duplicates no row of this target";
-        Self::new(purpose, command_line("reset", Some(sink), topic, &format!("--to earliest {REASON}")))
+        let options = format!("--to earliest {REASON}");
+        Self::new(HARMLESS_START, command_line("reset", Some(sink), topic, &options))
     }
 
     /// Returns the same advice for other partitions or topics, if its command accepts several.

@@ -15,6 +15,7 @@ use crate::config::{NONE_NEEDS_NAMES, SinkConfig};
 use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
+use crate::model::store::halts::HARMLESS_START;
 use crate::model::store::{Identity, Store};
 use crate::model::topics::{Pattern, Topics};
 use crate::runtime::supervisor::handover::{HandoverGuard, MirroredGroup};
@@ -164,8 +165,7 @@ pub(super) fn advice(sink: &str, held: &HeldTopics, is_harmless: bool) -> String
 
     let topics = Vec::from_iter(held.keys().map(|topic| &**topic)).join(" ");
     format!(
-        "If the offsets were lost, see {RECOVERING_OFFSETS}. To write every record that Kafka has, which \
-         duplicates no row of this target, run: {}",
+        "If the offsets were lost, see {RECOVERING_OFFSETS}. {HARMLESS_START}, run: {}",
         command(format_args!("reset {sink} {topics} --to earliest --reason \"...\""))
     )
 }
