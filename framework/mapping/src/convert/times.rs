@@ -371,7 +371,7 @@ impl ColumnConverter {
             (None, _) => {
                 return unknown(format!(
                     "a number (its unit is unknown without a schema; set times = \"adaptive\" if the \
-                     columns have the source's types, or else set as to the unit: {})",
+                     columns have the source's types, or else set as = \"UNIT\": {})",
                     self.units_with_sizes()
                 ));
             }
@@ -383,7 +383,7 @@ impl ColumnConverter {
                 None => {
                     return unknown(format!(
                         "a number (its unit depends on the source database, which the record does not name; \
-                         set as to the unit: {TIME_OF_DAY_UNITS})"
+                         set as = \"UNIT\": {TIME_OF_DAY_UNITS})"
                     ));
                 }
             },
@@ -417,7 +417,7 @@ impl ColumnConverter {
 
         let what = format!(
             "a number that is out of range in the unit {:?}, which times = \"adaptive\" derives from the \
-             column (set as to the source's unit: {})",
+             column (set as = \"UNIT\" to the source's unit: {})",
             ValueInterpretation::Epoch(unit).name(),
             self.units_with_sizes(),
         );
