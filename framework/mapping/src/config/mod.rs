@@ -10,6 +10,7 @@ mod events;
 mod field_path;
 mod format;
 pub(crate) mod naming;
+pub(crate) mod quoting;
 mod raw_section;
 pub(crate) mod router;
 mod section;

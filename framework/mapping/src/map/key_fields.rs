@@ -9,6 +9,7 @@ use super::key_advice::MERGES_EQUAL_KEYS;
 use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::projection::{Projection, UnmappedFields, paths};
 use super::source::ColumnSource;
+use crate::config::quoting::toml_key;
 use crate::config::{FieldPath, TableMappingSection};
 use crate::decode::document::Document;
 use crate::decode::error::RecordError;
@@ -109,8 +110,8 @@ impl<T: Table> RowStep<'_, '_, T> {
             && let column = &mapping.table.columns()[key]
             && column.takes == AcceptedValueKind::Bytes
         {
-            let advice =
-                format!(" (to store its bytes, set columns.{} = \"key\", {MERGES_EQUAL_KEYS})", column.name);
+            let name = toml_key(&column.name);
+            let advice = format!(" (to store its bytes, set columns.{name} = \"key\", {MERGES_EQUAL_KEYS})");
             return Err(error.clone().with_suffix(advice));
         }
         Err(error.clone())

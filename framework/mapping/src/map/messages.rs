@@ -11,6 +11,7 @@ use super::mapping::Mapping;
 use super::projection::{UnmappedFieldPart, UnmappedFields, paths};
 use super::source::ColumnSource;
 use crate::config::naming::FieldNaming;
+use crate::config::quoting::toml_key;
 use crate::config::table_config::UnknownFields;
 use crate::decode::debezium::DELETED;
 use crate::decode::json;
@@ -169,7 +170,7 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
 
     let other_use =
         format!("map the field to another column, or set exclude = [{}] to drop it", names::field(place));
-    let entry = format!("columns.{column} = \"{root}.{place}\"");
+    let entry = format!("columns.{} = \"{root}.{place}\"", toml_key(column));
     match filled_by {
         Some(option) => format!(" (column {column} is filled by {option} instead; {other_use})"),
         None if section.flatten.is_none() && place != column && place.replace('.', "_") == column => {

@@ -119,10 +119,13 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
             ChangeEvent::Bare(_) if deletes && mapping.ignores_tombstones() => {
                 return Err(RecordError::new(
                     Reason::Rejected,
-                    "a flattened event without __deleted: its source signals deletes with tombstones, which \
-                     have no value for when, newer and key_from to read. Set \
-                     delete.tombstone.handling.mode=rewrite in the source connector. If deletes do not \
-                     matter, set delete = \"none\", with which deleted rows stay in the table",
+                    format!(
+                        "a flattened event without __deleted: its source signals deletes with tombstones, \
+                         which have no value for when, newer and key_from to read. Set \
+                         delete.tombstone.handling.mode=rewrite in the source connector. If deletes do not \
+                         matter, set {}",
+                        mapping.delete_none_with_cost()
+                    ),
                 ));
             }
             ChangeEvent::Row(row) | ChangeEvent::Bare(row) => Some((RowAction::Write, Some(row))),
@@ -330,6 +333,10 @@ fn deletes_by_tombstone<T: Table>(mapping: &Mapping<T>) -> Result<bool, RecordEr
 
 #[cold]
 fn unexpected_tombstone<T: Table>(mapping: &Mapping<T>) -> RecordError {
+    if mapping.section.soft.is_some() {
+        return RecordError::new(Reason::Tombstone, mapping.tombstone_cannot_mark_row());
+    }
+
     let message = format!(
         "a record without a value{}. If it should delete nothing, set delete = \"none\", which skips every such \
          record",

@@ -98,7 +98,7 @@ impl RawSection {
                 debezium && by_key && chooses_by_row && (self.deletes() || self.delete.is_none()),
                 "when on a field of before or after would miss events that lack that field, including \
                  deletes; filter on the key or on value.source. If deletes do not matter, set delete = \
-                 \"none\", with which deleted rows stay in the table",
+                 \"none\", with which deleted rows stay in the table, and a soft delete no longer marks them",
             ),
             (
                 debezium && sql && !reads_op,

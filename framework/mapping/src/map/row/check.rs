@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 
+use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::{RowBuilder, updates_by_key};
@@ -252,7 +253,7 @@ fn differing_key_error<T: Table>(step: &RowStep<'_, '_, T>, column: usize, field
     let mapping = step.mapping;
     let key = step.input.key.as_ref().ok().and_then(|key| key.as_object());
     let member = key.and_then(|key| mapping.member_for_key(column, key.names().ok()?).ok()?);
-    let key_path = member.map_or_else(|| "key".to_owned(), |member| format!("key.{member}"));
+    let key_path = Path::Key(Vec::from_iter(member.map(str::to_owned))).to_string();
 
     let choice = mapping.choice_of_key(column, field, Some(&key_path));
     let why = format!("comes from the record key, but the field in the value differs. {choice}");

@@ -5,7 +5,8 @@
 
 use std::collections::HashSet;
 
-use crate::decode::json;
+pub(crate) use crate::config::quoting::toml_key;
+pub use crate::config::quoting::toml_string;
 use crate::dialect::{BUNDLED, SqlDialect};
 use oncesink_engine::internal::path::Path;
 
@@ -56,19 +57,6 @@ pub(super) fn table(topic: &str, taken: &[String], dialect: &SqlDialect) -> Stri
     let is_reserved = system.chain(["oncesink_", "kafka_offsets"]).any(|prefix| name.starts_with(prefix));
     let prefix = if is_reserved || !name.starts_with(char::is_alphabetic) { "topic_" } else { "" };
     NameAllocator::without(taken).reserve_similar(&format!("{prefix}{name}"))
-}
-
-/// Quotes a text as a TOML string. TOML has the escapes of JSON, and also requires one for U+007F.
-pub fn toml_string(text: &str) -> String {
-    json::string(text).replace('\u{7f}', "\\u007f")
-}
-
-pub(crate) fn toml_key(name: &str) -> String {
-    if name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
-        name.to_owned()
-    } else {
-        toml_string(name)
-    }
 }
 
 /// Returns the field path below `value` or `row` as it is written in the configuration, or `None` if the
