@@ -32,7 +32,7 @@ use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, Mode, TypedValue};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
-pub(crate) use charset::Collation;
+pub(crate) use charset::{Collation, trimmed};
 #[cfg(feature = "testing")]
 pub(crate) use kind::{CatalogColumnType, NAMES};
 pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};

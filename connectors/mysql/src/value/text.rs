@@ -1,12 +1,12 @@
 //! Encodes text and binary values.
 //!
-//! Invariant: lengths are checked here, in the column's own unit. The server would silently trim spaces
-//! beyond the length of a VARCHAR, and pad a BINARY with zeros.
+//! Invariants: lengths are checked here, in the column's own unit. The server would silently trim spaces
+//! beyond the length of a VARCHAR, and pad a BINARY with zeros. A text is encoded as the server stores it.
 
 use oncesink_engine::Reason;
 use oncesink_sql::value::{ConversionError, TextColumnLimits, ValueInterpretation};
 
-use crate::catalog::{ColumnType, TextColumn};
+use crate::catalog::{ColumnType, TextColumn, trimmed};
 
 pub(super) fn text(
     column: &TextColumn,
@@ -16,7 +16,19 @@ pub(super) fn text(
 ) -> Result<(), ConversionError> {
     let start = out.len();
     TextColumnLimits { limit: column.characters, null_character: true }.append(raw, reading, out)?;
-    check(column, out.get(start..).unwrap_or_default())
+    check(column, out.get(start..).unwrap_or_default())?;
+
+    drop_padding(column, start, out);
+    Ok(())
+}
+
+/// Removes the trailing spaces of the text that begins at `start`, if the column is a CHAR. The server stores
+/// the text without them, so under a NO PAD collation a padded key would not find its own row.
+pub(super) fn drop_padding(column: &TextColumn, start: usize, out: &mut Vec<u8>) {
+    if column.fixed {
+        let length = trimmed(out.get(start..).unwrap_or_default()).len();
+        out.truncate(start + length);
+    }
 }
 
 /// Checks that the column's character set has all characters of a text, and that its bytes fit into the

@@ -12,8 +12,10 @@ use crate::catalog::{ColumnType, DecimalBounds};
 pub(crate) fn encode(kind: &ColumnType, value: TypedValue<'_>, out: &mut Vec<u8>) -> Option<()> {
     match (value, kind) {
         (TypedValue::Text(text), ColumnType::Text(column)) => {
+            let start = out.len();
             TextColumnLimits { limit: column.characters, null_character: true }.append_text(text, out)?;
             text::check(column, text.as_bytes()).ok()?;
+            text::drop_padding(column, start, out);
         }
 
         (TypedValue::Int(whole), ColumnType::Signed(bits)) if matches!(whole >> (bits - 1), 0 | -1) => {

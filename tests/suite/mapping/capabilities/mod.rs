@@ -1,5 +1,6 @@
 //! Checks each cell of the capability table on a real database, and generates the manual page from the table.
 
+mod awkward_keys;
 mod keys;
 pub(crate) mod manual;
 mod sample;

@@ -7,7 +7,7 @@ use super::trial::attempt;
 use crate::mapping::behaviour::CaseDatabase;
 
 /// Returns every type of a database, with its class.
-fn each(target: Target) -> impl Iterator<Item = (Class, &'static str)> {
+pub(super) fn each(target: Target) -> impl Iterator<Item = (Class, &'static str)> {
     Class::ALL.iter().flat_map(move |class| class.types(target).iter().map(|name| (*class, *name)))
 }
 
@@ -80,6 +80,6 @@ pub(super) async fn as_key<W: CaseDatabase>(target: Target) {
 }
 
 /// Returns whether MySQL allows only a prefix index on this type.
-fn indexed_in_part(name: &str) -> bool {
+pub(super) fn indexed_in_part(name: &str) -> bool {
     name.ends_with("text") || name.ends_with("blob")
 }
