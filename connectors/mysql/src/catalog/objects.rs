@@ -84,20 +84,23 @@ pub(crate) async fn hidden_triggers(tx: &mut Tx, table: &Table) -> Result<Option
 /// Returns whether our account has the TRIGGER privilege, without which the server lists no triggers. Unlike
 /// `information_schema`, SHOW GRANTS includes the privileges of active roles.
 pub(super) async fn sees_triggers(tx: &mut Tx, table: &Table) -> Result<bool, sqlx::Error> {
-    for row in tx.sql().fetch_all("SHOW GRANTS").await? {
-        if grants_trigger(row.try_get_unchecked(0)?, table) {
-            return Ok(true);
-        }
-    }
-    Ok(false)
+    let rows = tx.sql().fetch_all("SHOW GRANTS").await?;
+    let lines = rows.iter().map(|row| row.try_get_unchecked(0)).collect::<Result<Vec<&str>, _>>()?;
+    let has_line = |verb: &str, scope: &str| lines.iter().any(|line| names_trigger(line, verb, scope));
+
+    // A partial revoke exempts one database from a global privilege, and affects no other grant.
+    let database = format!("{}.*", quote::identifier(&table.schema));
+    let is_global = has_line("GRANT", "*.*") && !has_line("REVOKE", &database);
+
+    Ok(is_global || has_line("GRANT", &database) || has_line("GRANT", &table.sql()))
 }
 
-fn grants_trigger(grant: &str, table: &Table) -> bool {
-    let Some((privileges, rest)) = grant.strip_prefix("GRANT ").and_then(|rest| rest.split_once(" ON "))
-    else {
+/// Returns whether a line of SHOW GRANTS begins with this verb, and covers the TRIGGER privilege on a scope.
+fn names_trigger(line: &str, verb: &str, scope: &str) -> bool {
+    let Some((privileges, rest)) = line.strip_prefix(verb).and_then(|rest| rest.split_once(" ON ")) else {
         return false;
     };
-    let scopes = ["*.*".to_owned(), format!("{}.*", quote::identifier(&table.schema)), table.sql()];
-    privileges.split(", ").any(|privilege| matches!(privilege, "TRIGGER" | "ALL PRIVILEGES"))
-        && scopes.iter().any(|scope| rest.replace("\\_", "_").starts_with(&format!("{scope} TO ")))
+
+    privileges.trim_start().split(", ").any(|privilege| matches!(privilege, "TRIGGER" | "ALL PRIVILEGES"))
+        && rest.replace("\\_", "_").starts_with(&format!("{scope} "))
 }

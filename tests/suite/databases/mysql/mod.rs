@@ -4,4 +4,6 @@
 mod frozen;
 mod kills;
 mod outage;
+mod padded_keys;
+mod partial_revokes;
 mod rotated;
