@@ -5,7 +5,7 @@
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::PostgresServer;
 
-use crate::harness::{TestDatabase, TestPipeline};
+use crate::harness::{Account, TestDatabase, TestPipeline};
 
 const CHECKED_TABLE: &str = "CREATE TABLE t (id integer PRIMARY KEY, n integer CHECK (n >= 0))";
 const UPSERT: &str = "table.mode = 'upsert'\ntable.delete = 'none'";
@@ -99,4 +99,74 @@ async fn partial_upserts_under_a_before_trigger_cause_no_server_error() {
     }
     let log = server.log();
     assert!(!log.contains("ERROR") && !log.contains("SECRET"), "{log}");
+}
+
+/// These values have several kilobytes, and cannot be compressed.
+const LARGE_TEXT: &str = "SELECT string_agg(md5(n::text), '') FROM generate_series(1, 250) AS n";
+const LARGE_VECTOR: &str = "SELECT array_agg(sin(n))::public.vector::text FROM generate_series(1, 1536) AS n";
+
+/// Returns the bytes of WAL for each record. Only the first record sets the large column. The role may not
+/// use the sequence, so existing rows get a separate UPDATE.
+async fn wal_per_record(server: &PostgresServer, column_type: &str, value_query: &str) -> i64 {
+    const ROWS: usize = 100;
+    const RECORDS: usize = 2000;
+    const POSITION: &str = "SELECT pg_current_wal_insert_lsn() - '0/0'";
+    let mut pipeline = TestPipeline::on_postgres(server, "large_values", 1).await;
+    let account = Account::on_postgres(&pipeline.schema).await;
+    pipeline.url = account.url;
+    pipeline.sink_lines = "into_rows = 'accept'\nbatch.rows = 10
+        table = { table = 't', mode = 'upsert', key = ['ext'], key_from = 'value', delete = 'none' }"
+        .into();
+
+    let value = pipeline.schema.texts(value_query).await.remove(0);
+    let setup = format!(
+        "CREATE TABLE t (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, ext int UNIQUE, a int, b int,
+                         large {column_type});
+         GRANT SELECT, INSERT, UPDATE ON t TO {};
+         INSERT INTO t (ext, large) SELECT n, '{value}' FROM generate_series(0, {ROWS} - 1) AS n",
+        account.name
+    );
+    pipeline.schema.execute(&setup).await;
+
+    let record = |nth: usize| {
+        let member = match nth {
+            0 => format!(r#""large":"{value}""#),
+            _ if nth.is_multiple_of(2) => format!(r#""a":{nth}"#),
+            _ => format!(r#""b":{nth}"#),
+        };
+        Record::to(0).value(format!(r#"{{"ext":{},{member}}}"#, nth % ROWS))
+    };
+    pipeline.send_idempotently((0..RECORDS).map(record).collect()).await;
+
+    let start = pipeline.schema.number(POSITION).await;
+    pipeline.run_until_end().await;
+    let bytes = pipeline.schema.number(POSITION).await - start;
+
+    let updated = format!("t WHERE large::text = '{value}' AND coalesce(a, b) = {RECORDS} - {ROWS} + ext");
+    assert_eq!(pipeline.schema.count(&updated).await, ROWS as i64, "{column_type}");
+    bytes / RECORDS as i64
+}
+
+async fn assert_costs_about_as_much_as_text(server: &PostgresServer, column_type: &str, value_query: &str) {
+    let with_text = wal_per_record(server, "text", value_query).await;
+    let with_modifier = wal_per_record(server, column_type, value_query).await;
+
+    println!("bytes of WAL for each record: {with_modifier} with {column_type}, {with_text} with text");
+    assert!(with_modifier < 2 * with_text);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_omitted_varchar_writes_about_as_much_wal_as_text() {
+    let server = PostgresServer::start_with(&[("autovacuum", "off")]).await;
+
+    assert_costs_about_as_much_as_text(&server, "varchar(10000)", LARGE_TEXT).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn an_omitted_vector_writes_about_as_much_wal_as_text() {
+    let server = PostgresServer::start_with_extensions(&[("autovacuum", "off")]).await;
+    server.schema("vector").await.execute("CREATE EXTENSION vector SCHEMA public").await;
+
+    assert_costs_about_as_much_as_text(&server, "public.vector(1536)", LARGE_VECTOR).await;
 }

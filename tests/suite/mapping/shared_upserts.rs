@@ -178,6 +178,26 @@ async fn a_rare_field_does_not_change_the_statement_on_postgres() {
     assert_eq!(fixture.query("SELECT count(DISTINCT query), sum(c) FROM t WHERE ext > 10").await, "1 3");
 }
 
+/// The default shows the statement that has inserted a row.
+#[tokio::test]
+async fn a_large_column_is_kept_only_in_a_batch_that_sets_it_on_postgres() {
+    for (column_type, is_remembered) in [("varchar(10000)", "0"), ("varchar(255)", "2"), ("text", "2")] {
+        let setup = table(&format!("{IDENTITY}, large {column_type}, query text DEFAULT current_query()"));
+        let mut fixture = Fixture::on_postgres(&setup, UPSERT).await;
+
+        assert!(fixture.write([(11, ONLY_A), (12, r#""large":"x""#), (13, ONLY_B)]).await.is_empty());
+        assert_eq!(
+            fixture.query("SELECT count(DISTINCT cmin::text) FROM t WHERE ext > 10").await,
+            "1",
+            "{column_type}"
+        );
+
+        assert!(fixture.write([(14, ONLY_A), (15, ONLY_B)]).await.is_empty());
+        let named = r#"SELECT count(*) FROM t WHERE ext > 13 AND query LIKE '%"large"%'"#;
+        assert_eq!(fixture.query(named).await, is_remembered, "{column_type}");
+    }
+}
+
 /// The trigger shows whether the statement has numbered its rows, which is slow. The second default is a
 /// text.
 #[tokio::test]

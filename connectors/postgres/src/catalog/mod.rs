@@ -220,6 +220,22 @@ impl Table {
             && self.column_type(column).is_some()
     }
 
+    /// Returns whether a column's type has a modifier, and allows values that are large enough for TOAST.
+    pub(crate) fn has_large_modifier(&self, column: usize) -> bool {
+        const TOAST_BYTES: u32 = 2000;
+        const CHARACTER_BYTES_MAX: u32 = 4;
+
+        match self.column_type(column).map(|column_type| column_type.kind) {
+            Some(ScalarType::Varchar(Some(characters)) | ScalarType::Char(Some(characters))) => {
+                characters > TOAST_BYTES / CHARACTER_BYTES_MAX
+            }
+            Some(ScalarType::Bit(Some(bits)) | ScalarType::Varbit(Some(bits))) => bits / 8 > TOAST_BYTES,
+            // Only the server knows what the modifier means, as in `vector(1536)` or `geometry(Polygon)`.
+            Some(ScalarType::Parsed(_)) => self.columns[column].type_name.contains('('),
+            _ => false,
+        }
+    }
+
     /// Returns the type of a column.
     pub(crate) fn column_type(&self, column: usize) -> Option<&ColumnType> {
         self.types.get(column).and_then(Option::as_ref)

@@ -35,9 +35,26 @@ pub(crate) fn kept_columns(step: &Step<'_>) -> Vec<usize> {
         return Vec::new();
     }
 
+    // The server writes some values again when they are kept, so their columns are kept only as needed.
+    let is_costly =
+        |column: &usize| table.has_large_modifier(*column) && needs_separate_update(step.table_changes);
     let mut ever_kept = table.kept_columns.lock().unwrap_or_else(PoisonError::into_inner);
-    ever_kept.extend(columns);
-    ever_kept.iter().copied().filter(|column| step.may_keep(*column)).collect()
+    ever_kept.extend(columns.iter().filter(|column| !is_costly(column)));
+
+    columns.extend(ever_kept.iter().filter(|column| step.may_keep(**column) && !is_costly(column)));
+    columns.sort_unstable();
+    columns.dedup();
+    columns
+}
+
+/// Returns whether the rows are written by [`lookup::update_and_insert`]. Its new values have no type
+/// modifier, so neither has a kept one. To apply the modifier again, the server must copy the stored value.
+fn needs_separate_update(table_changes: &TableChanges) -> bool {
+    !lookup::sequences_to_spare(table_changes, &table_changes.key).iter().all(can_be_proposed)
+}
+
+fn can_be_proposed(sequence: &&SequenceColumn) -> bool {
+    sequence.callable.is_some() && sequence.may_reuse_id
 }
 
 /// Returns whether a row has nothing but its key. By itself, it locks no existing row, whereas a shared
@@ -58,7 +75,6 @@ fn spares_sequences(table_changes: &TableChanges) -> bool {
         return true;
     }
 
-    let can_be_proposed = |sequence: &&SequenceColumn| sequence.callable.is_some() && sequence.may_reuse_id;
     let may_update = table.behaviour.insert_triggers.is_none();
 
     table.has_plain_lookups() && (may_update || sequences.iter().all(can_be_proposed))

@@ -1,0 +1,1 @@
+GRANT SELECT, INSERT, UPDATE ON documents TO <<role>>;
