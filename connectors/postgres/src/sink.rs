@@ -47,7 +47,8 @@ impl Database for Postgres {
         let key = if options.key().is_empty() { &table.primary } else { options.key() };
         catalog::check_replica_identity(tx, &table, operations, key).await?;
         if options.is_copy() || tx.is_replica() {
-            table.objects = catalog::read_objects(tx, &table).await?;
+            let objects = catalog::read_objects(tx, &table).await?;
+            table.objects.extend(objects);
         }
 
         // A user's code, such as a trigger, may leave state in a session that other sinks must not see.

@@ -210,3 +210,26 @@ async fn run_warns_about_partial_records_if_the_account_cannot_see_triggers() {
         assert_eq!((output.code, output.err.matches(WARNING).count()), (0, warnings), "{}", output.err);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_warns_about_a_nondeterministic_collation_on_the_index_of_the_key() {
+    let mut pipeline = TestPipeline::new("collation", 1).await;
+    let setup = r#"CREATE COLLATION folded (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+        CREATE TABLE t (email text, login text);
+        CREATE UNIQUE INDEX by_email ON t (email COLLATE folded);
+        CREATE UNIQUE INDEX by_login ON t (login COLLATE "C")"#;
+    pipeline.schema.execute(setup).await;
+
+    for (options, warns) in [
+        ("mode = 'upsert', key = ['email'], delete = 'none'", true),
+        ("mode = 'insert-ignore', key = ['email']", true),
+        ("mode = 'upsert', key = ['login'], delete = 'none'", false),
+        ("mode = 'insert'", false),
+    ] {
+        pipeline.sink_lines = format!("table = {{ table = 't', {options} }}");
+
+        let output = pipeline.cli("check").await.assert_success();
+
+        assert_eq!(output.contains("has a nondeterministic collation"), warns, "{options}: {output}");
+    }
+}

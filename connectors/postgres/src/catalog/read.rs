@@ -7,6 +7,7 @@
 //! rows, and would scan a whole catalog table to join them.
 
 use oncesink_engine::{Failure, SinkError};
+use oncesink_sql::internal::replica::TableObject;
 use oncesink_sql::internal::sink::NewRowRules;
 use oncesink_sql::plan::{AcceptedValueKind, Column, TableName};
 use sqlx::Row;
@@ -107,7 +108,10 @@ const COLUMNS: &str = "
 const UNIQUE: &str = "
     SELECT ARRAY(SELECT a.attname::text FROM UNNEST(i.indkey::int2[]) WITH ORDINALITY AS k (attnum, place)
                    JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum
-                  WHERE k.place <= i.indnkeyatts ORDER BY k.place) AS columns, i.indisprimary AS is_primary
+                  WHERE k.place <= i.indnkeyatts ORDER BY k.place) AS columns, i.indisprimary AS is_primary,
+           (SELECT x.relname::text FROM pg_catalog.pg_class x WHERE x.oid = i.indexrelid
+               AND EXISTS (SELECT FROM pg_catalog.pg_collation c
+                            WHERE c.oid = ANY (i.indcollation::oid[]) AND NOT c.collisdeterministic)) AS nondeterministic_name
       FROM pg_catalog.pg_index i
      WHERE i.indrelid = found.oid AND i.indisunique AND i.indimmediate AND i.indisvalid \
        AND i.indpred IS NULL AND i.indexprs IS NULL";
@@ -279,13 +283,17 @@ fn add_column(
     Ok(())
 }
 
-/// Adds the unique indexes and the primary key. `json` has a pair for each row of [`UNIQUE`], with the
-/// columns and whether they are the primary key. An example is `[[["id"], true], [["a", "b"], false]]`.
+/// Adds the unique indexes and the primary key. `json` has an array for each row of [`UNIQUE`], with the
+/// columns, whether they are the primary key, and the index's name if it has a nondeterministic collation. An
+/// example is `[[["id"], true, null], [["a", "b"], false, "t_a_b_idx"]]`.
 fn add_unique_indexes(table: &mut Table, json: &str) -> Result<(), sqlx::Error> {
-    let indexes: Vec<(Vec<String>, bool)> =
+    let indexes: Vec<(Vec<String>, bool, Option<String>)> =
         serde_json::from_str(json).map_err(|error| sqlx::Error::Decode(error.into()))?;
 
-    for (columns, is_primary) in indexes {
+    for (columns, is_primary, nondeterministic_name) in indexes {
+        if let Some(name) = nondeterministic_name {
+            table.objects.push(TableObject::NondeterministicIndex { name, columns: columns.clone() });
+        }
         if is_primary {
             table.primary.clone_from(&columns);
         }
@@ -345,7 +353,8 @@ fn relation_query() -> String {
         "SELECT found.*, ({REACHED_TABLES}, {RUNS_USER_CODE}) AS runs_user_code,
                 ({REACHED_TABLES} {TRIGGERS}) AS triggers,
                 COALESCE((SELECT f.fingerprint FROM ({fingerprint}) f), '') AS fingerprint,
-                to_json(ARRAY(SELECT json_build_array(u.columns, u.is_primary) FROM ({UNIQUE}) u))::text AS unique_indexes
+                to_json(ARRAY(SELECT json_build_array(u.columns, u.is_primary, u.nondeterministic_name)
+                                FROM ({UNIQUE}) u))::text AS unique_indexes
            FROM ({relation}) found"
     ))
 }

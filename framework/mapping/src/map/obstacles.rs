@@ -50,6 +50,13 @@ impl<T: Table> Mapping<T> {
                      own. That is slower, and fires statement triggers for every row. Run: {fix}"
                 )))
             }
+            // A key column that has such a collation itself is refused.
+            TableObject::NondeterministicIndex { name, columns } if self.conflicts_on(columns) => {
+                Some(warning(format!(
+                    "index {name} has a nondeterministic collation that its column lacks, so records with two \
+                     spellings of one key can be reordered. Let the producer spell each key in only one way"
+                )))
+            }
             _ => None,
         });
 
@@ -62,6 +69,13 @@ impl<T: Table> Mapping<T> {
         matches!(self.mode, Mode::Upsert | Mode::InsertIgnore)
             && !self.key.is_empty()
             && self.key.iter().all(|column| self.table.columns()[*column].name != generated)
+    }
+
+    /// Returns whether the mapping leaves it to a unique index on these columns to find an existing row.
+    fn conflicts_on(&self, index: &[String]) -> bool {
+        matches!(self.mode, Mode::Upsert | Mode::InsertIgnore)
+            && self.key.len() == index.len()
+            && self.key.iter().all(|column| index.contains(&self.table.columns()[*column].name))
     }
 
     /// Returns whether the policies for a command apply to the statements of this mapping.

@@ -202,6 +202,7 @@ fn describe_object<T: Table>(
         TableObject::WastedSequence { .. }
         | TableObject::UnusableSequence { .. }
         | TableObject::MissingPolicy { .. }
+        | TableObject::NondeterministicIndex { .. }
         | TableObject::CommittingProcedure { .. }
         | TableObject::UnusableType { .. } => return None,
     })

@@ -30,6 +30,8 @@ pub enum TableObject {
     HiddenTriggers { fix: String },
     /// An enforced unique index or exclusion constraint. Rows conflict only if they agree in `columns`.
     UniqueIndex { name: String, columns: Vec<String>, fix: Option<String> },
+    /// A unique index under whose collation different strings can be equal.
+    NondeterministicIndex { name: String, columns: Vec<String> },
     /// A constraint that old rows of the source may violate.
     UnvalidatedConstraint { name: String, fix: String },
     /// The session uses UTC only because no zone is configured, and the database's other clients do not.
