@@ -37,6 +37,8 @@ pub(crate) enum ColumnType {
     Json,
     /// Any scalar value, stored in the storage class of its JSON type.
     Any,
+    /// A parameter of SQL that has a division. It is like `Any`, except that `10.00` is not an integer.
+    Operand,
 }
 
 /// The arguments of `DECIMAL(precision, scale)`.
@@ -139,7 +141,7 @@ impl ColumnType {
     pub(crate) const fn takes(self) -> AcceptedValueKind {
         match self {
             Self::Date | Self::Time(_) | Self::Timestamp(_) | Self::TimestampTz(_) => AcceptedValueKind::Time,
-            Self::Text(_) | Self::Any => AcceptedValueKind::Text,
+            Self::Text(_) | Self::Any | Self::Operand => AcceptedValueKind::Text,
             Self::Blob(_) => AcceptedValueKind::Bytes,
             Self::Json => AcceptedValueKind::Json,
             Self::Integer(_) | Self::Real | Self::Numeric(_) | Self::Boolean | Self::Uuid => {
@@ -163,7 +165,7 @@ impl ColumnType {
             Self::TimestampTz(_) => Class::Instant,
             Self::Uuid => Class::Uuid,
             Self::Json => Class::Json,
-            Self::Any => Class::Untyped,
+            Self::Any | Self::Operand => Class::Untyped,
         }
     }
 }
@@ -250,7 +252,7 @@ mod tests {
                 }
                 // ANY is supported only in STRICT tables, where it has no affinity.
                 ColumnType::Any if name == "ANY" => continue,
-                ColumnType::Any => &["blob"],
+                ColumnType::Any | ColumnType::Operand => &["blob"],
             };
             assert!(fine.contains(&affinity(name)), "{name}");
         }

@@ -2,7 +2,8 @@
 //!
 //! Invariants: the stored value means exactly what the record says, whatever the column's affinity is. Two
 //! encoded values have the same bytes exactly if SQLite considers them equal, because a whole number is never
-//! bound as a real where an integer is allowed. An error message never quotes a value.
+//! bound as a real where an integer is allowed. The exception is an operand, which is never part of a key. An
+//! error message never quotes a value.
 
 mod number;
 mod time;
@@ -53,7 +54,10 @@ pub(crate) fn encode(
         ColumnType::TimestampTz(digits) => time::instant(value::instant(raw, digits, form)?, digits, out)?,
         ColumnType::Uuid => uuid(value::uuid(raw)?, out),
         ColumnType::Json => json(raw, out)?,
-        ColumnType::Any => any(raw, form.reading, out)?,
+        ColumnType::Operand if form.reading.is_none() && number::is_whole_real(raw) => {
+            real(value::double(raw)?, out)
+        }
+        ColumnType::Any | ColumnType::Operand => any(raw, form.reading, out)?,
     }
     Ok(())
 }

@@ -45,6 +45,15 @@ pub(super) fn exact(
     Ok(())
 }
 
+/// Returns whether JSON is a whole number that is written as a real, such as `10.00` or `1e3`, and has no more
+/// digits than a real preserves.
+pub(super) fn is_whole_real(raw: &str) -> bool {
+    let Some(decimal) = Decimal::parse(raw) else { return false };
+    let fits = decimal.integer_digits().is_none_or(|digits| digits <= REAL_DIGITS);
+
+    raw.contains(['.', 'e', 'E']) && fraction(&decimal).is_none() && fits
+}
+
 /// Returns the numbers of digits before and after the decimal point, or `None` for a whole number.
 fn fraction(decimal: &Decimal<'_>) -> Option<(i64, i64)> {
     let (high, low) = (decimal.integer_digits()?, decimal.fraction_digits()?);

@@ -2,6 +2,7 @@
 
 mod asynchronous;
 mod clean_exit;
+mod division;
 mod harness;
 mod kills;
 mod one_process;
