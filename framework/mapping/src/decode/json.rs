@@ -76,6 +76,12 @@ pub(crate) fn elements(text: &str) -> Result<Vec<&str>, RecordError> {
     Ok(elements.into_iter().map(RawValue::get).collect())
 }
 
+/// Returns whether a valid JSON value is null, or an array without elements.
+#[inline]
+pub(crate) fn is_null_or_empty_array(raw: &str) -> bool {
+    raw == "null" || raw.strip_prefix('[').is_some_and(|rest| rest.trim_ascii_start() == "]")
+}
+
 /// Splits a text that consists of two or more complete JSON values. Returns `None` for any other text.
 pub(crate) fn split_concatenated(text: &str) -> Option<Vec<&str>> {
     let values = serde_json::Deserializer::from_str(text).into_iter::<&RawValue>();

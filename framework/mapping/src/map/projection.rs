@@ -64,6 +64,12 @@ impl Projection {
         }
     }
 
+    /// Returns the fields of which only some parts are read.
+    pub(crate) fn partly_read_fields(&self) -> impl Iterator<Item = &str> {
+        let fields = if let Self::Below(fields) = self { Some(fields) } else { None };
+        fields.into_iter().flatten().filter(|(_, parts)| **parts != Self::All).map(|(name, _)| name.as_str())
+    }
+
     /// Returns what is not read of a value. Null leaves nothing, and any other value without fields is left
     /// whole.
     pub(crate) fn unmapped<'b>(&self, raw: &'b str) -> Result<Option<UnmappedFieldPart<'b>>, RecordError> {

@@ -105,7 +105,8 @@ impl<T: Table> TopicMappings<T> {
         // Several mappings of one table can have the same warning.
         warnings.dedup();
         warnings.extend(super::incomplete::warnings(topic, records));
-        let envelope_warnings = super::envelopes::warnings(topic, records);
+        let mut envelope_warnings = super::envelopes::warnings(topic, records);
+        envelope_warnings.extend(super::dropped::warnings(topic, records));
 
         let used_field_count = sample.is_field_used.values().filter(|is_used| **is_used).count();
         let total_field_count = sample.is_field_used.len();

@@ -2,6 +2,7 @@
 
 pub(crate) mod account;
 pub(crate) mod ambiguous;
+mod dropped;
 mod envelopes;
 mod excluded;
 mod incomplete;

@@ -9,6 +9,7 @@ use crate::config::{FieldPath, TruncateAction};
 use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, JsonNode, RowLocation};
 use crate::decode::error::RecordError;
+use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::schema::Schema;
 use crate::dialect::types::{ColumnType, KEY_LENGTH};
@@ -66,7 +67,7 @@ type ActionWithRow<'b> = (RowAction, Option<RowLocation<'b>>);
 
 impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     /// Returns the mappings that write this value, each with its index.
-    fn mappings(&self) -> impl Iterator<Item = (usize, &'i Mapping<T>)> + use<'i, T> {
+    pub(crate) fn mappings(&self) -> impl Iterator<Item = (usize, &'i Mapping<T>)> + use<'i, T> {
         let topic = self.topic;
         self.matched.iter().filter_map(|index| Some((*index, topic.sections[*index].mapping()?)))
     }
@@ -190,7 +191,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
 
         let write = |row| (RowAction::Write, Some(row));
         match rows.raw.as_bytes() {
-            b"null" | b"[]" => step((RowAction::Nothing, None), None),
+            _ if json::is_null_or_empty_array(rows.raw) => step((RowAction::Nothing, None), None),
             [b'{', ..] if path.is_empty() => step(write(RowLocation::TopLevel), None),
             [b'{', ..] => step(write(RowLocation::Nested(rows)), None),
             [b'[', ..] => {
@@ -295,10 +296,15 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     /// Returns what the mappings read of the value that surrounds their rows. Returns `None` if the value
     /// itself is the row of some mapping or is stored whole, because all its fields are then accounted for.
     pub(crate) fn outer_projection(&self) -> Option<Projection> {
+        let takes_all =
+            |(_, mapping): (usize, &Mapping<T>)| mapping.is_parent() || mapping.stores_whole_value();
+        (!self.mappings().any(takes_all)).then(|| self.read_outside_rows())
+    }
+
+    /// Returns what the conditions, and the mappings whose rows are nested, read of the value.
+    pub(super) fn read_outside_rows(&self) -> Projection {
         let mut outer = Projection::default();
         for (_, mapping) in self.mappings() {
-            let rows = mapping.section.rows.as_ref();
-            rows.filter(|path| !path.is_empty() && !mapping.has(&ColumnSource::Value(Vec::new())))?;
             outer.merge(&mapping.outer_projection);
             self.outer_keys(mapping).for_each(|name| outer.add(&[name.to_owned()]));
         }
@@ -307,7 +313,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                 outer.add(names);
             }
         }
-        Some(outer)
+        outer
     }
 }
 
