@@ -2,12 +2,14 @@
 
 mod batch_sizes;
 pub(crate) mod behaviour;
+mod beside_rows;
 mod binlog_events;
 pub(crate) mod capabilities;
 mod debezium_types;
 mod envelopes;
 mod expressions;
 mod fixture;
+mod formats;
 mod lock_order;
 mod natural_keys;
 mod ordinary_tables;

@@ -3,6 +3,7 @@
 
 mod guards;
 mod memory;
+mod missing_rows;
 mod overtaken;
 mod restarts;
 mod sentinel;

@@ -1,0 +1,163 @@
+//! The data beside `rows` is written, makes its record bad, or causes a warning whose advice ends it.
+
+use oncesink_test_support::kafka::Record;
+
+use crate::harness::{Sqlite, TIMEOUT, TestDatabase, TestPipeline};
+
+const PAID: &str = r#"{"paid":{"n":1}}"#;
+const CART: &str = r#"{"id":1,"cart":{"lines":[{"n":1}],"coupon":"hunter2"}}"#;
+const DEAD_LETTERS: &str = "SELECT concat(record_offset, ' ', reason, ' ', target_column) FROM oncesink_dead_letters ORDER BY record_offset";
+
+async fn pipeline_with(values: &[&str]) -> TestPipeline<Sqlite> {
+    let pipeline = TestPipeline::<Sqlite>::create("beside_rows", 1).await;
+    pipeline.schema.execute("CREATE TABLE orders (id integer, rest json)").await;
+    pipeline.schema.execute("CREATE TABLE lines (id integer, n integer, rest json)").await;
+    pipeline
+        .kafka
+        .produce(&pipeline.topic, values.iter().map(|value| Record::to(0).value((*value).to_owned())))
+        .await;
+    pipeline
+}
+
+/// Runs a command that must succeed with these mappings, and returns all of its output.
+async fn output(pipeline: &mut TestPipeline<Sqlite>, mappings: &str, line: &str) -> String {
+    pipeline.sink_lines = format!("on_bad_record = 'dead-letter'\ntable = [{mappings}]");
+    let output = pipeline.cli(line).await;
+    let text = format!("{}\n{}", output.out, output.err);
+    assert_eq!(output.code, 0, "{mappings}: {text}");
+    text
+}
+
+fn parent_and_child(parent: &str, child: &str) -> String {
+    format!("{{ table = 'orders', {parent} }}, {{ table = 'lines', rows = 'value.cart.lines', {child} }}")
+        .replace(",  }", " }")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_explicit_error_rejects_the_data_of_a_record_without_rows() {
+    let mut pipeline = pipeline_with(&[
+        PAID,
+        r#"{"paid":null,"refunded":{"n":2}}"#,
+        r#"{"paid":[],"note":0}"#,
+        r#"{"paid":[ ],"note":""}"#,
+        r#"{"refunded":null}"#,
+        r#"{"paid":null,"refunded":null,"tags":[],"labels":{}}"#,
+        r#"{"paid":[],"id":7}"#,
+        r#"{"schema":{"type":"struct","fields":[{"field":"cancelled","type":"struct","fields":[]}]},
+            "payload":{"paid":null,"cancelled":{}}}"#,
+    ])
+    .await;
+
+    let mapping =
+        "{ table = 'lines', rows = 'value.paid', columns.id = 'value.id', unknown_fields = 'error' }";
+    let log = output(&mut pipeline, mapping, "run --until-end").await;
+    assert!(!log.contains("whole record"), "{log}");
+
+    let bad = ["1 refunded", "2 note", "3 note", "4 refunded", "7 cancelled"];
+    assert_eq!(pipeline.schema.texts(DEAD_LETTERS).await, bad.map(|bad| bad.replace(' ', " unknown_field ")));
+    assert_eq!(pipeline.schema.count("lines").await, 1);
+    output(&mut pipeline, mapping, "verify").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn other_policies_warn_about_a_record_without_rows_until_it_is_skipped() {
+    let values = [PAID, r#"{"paid":null,"refunded":"hunter2"}"#, r#"{"paid":[],"note":"hunter2"}"#];
+    let mut pipeline = pipeline_with(&values).await;
+    let mapping = |options: &str| format!("{{ table = 'lines', {options} rows = 'value.paid' }}");
+    let condition = r#"when."value.paid" = { exists = true }"#;
+    let warnings = [
+        "is null in a sampled record, so the whole record is dropped, with its data in refunded",
+        "is empty in a sampled record, so the whole record is dropped, with its data in note",
+        condition,
+    ];
+
+    for policy in ["", "unknown_fields = 'column:rest',", "unknown_fields = 'error', columns.rest = 'value',"]
+    {
+        let text = output(&mut pipeline, &mapping(policy), "check").await;
+        assert!(warnings.iter().all(|warning| text.contains(warning)), "{policy}: {text}");
+        assert!(!text.contains("hunter2"), "{text}");
+
+        let skipping = mapping(&format!("{policy} {condition},")) + ", { mode = 'skip' }";
+        let text = output(&mut pipeline, &skipping, "check").await;
+        assert!(!text.contains("is dropped"), "{policy}: {text}");
+    }
+
+    let text = output(&mut pipeline, &mapping("unknown_fields = 'ignore',"), "check").await;
+    assert!(!text.contains("is dropped"), "{text}");
+
+    let log = output(&mut pipeline, &mapping(""), "run --until-end").await;
+    assert!(warnings.iter().all(|warning| log.contains(warning)), "{log}");
+    assert_eq!(pipeline.schema.count("oncesink_dead_letters").await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_record_that_replaces_its_rows_with_none_is_not_called_dropped() {
+    let mut pipeline = pipeline_with(&[r#"{"id":1,"lines":[],"note":"x"}"#]).await;
+    let mapping = "{ table = 'lines', rows = 'value.lines', mode = 'replace', key = ['id'], key_from = 'value', \
+                   delete = 'none' }";
+
+    let text = output(&mut pipeline, mapping, "check").await;
+    assert!(text.contains("so the data in note is dropped"), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_single_record_without_rows_is_reported_by_a_running_sink() {
+    let mut pipeline = pipeline_with(&[]).await;
+    pipeline.sink_lines =
+        "table = { table = 'lines', rows = 'value.paid', unknown_fields = 'column:rest' }".into();
+    let process = pipeline.run();
+    process.wait_for_line(|line| line.text.contains("claimed"), TIMEOUT).await;
+
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(r#"{"paid":null,"refunded":1}"#)]).await;
+    process.wait_for_line(|line| line.text.contains("the whole record is dropped"), TIMEOUT).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn skip_is_not_advised_for_an_event_of_canal() {
+    let event =
+        r#"{"database":"shop","table":"t","isDdl":false,"type":"UPDATE","sql":"UPDATE t","data":null}"#;
+    let mut pipeline = pipeline_with(&[event]).await;
+
+    let text = output(&mut pipeline, "{ table = 'lines', rows = 'value.data' }", "check").await;
+    assert!(text.contains("the whole record is dropped") && !text.contains("\"skip\""), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_siblings_of_a_nested_path_follow_the_policy() {
+    const BAD: &str = "no column is mapped to \"cart.coupon\"";
+    const WARNING: &str = "the data in cart.coupon is dropped";
+    let mut pipeline = pipeline_with(&[r#"{"id":1,"cart":{"lines":[{"n":1}],"coupon":null}}"#, CART]).await;
+    let [error, ignore, column] =
+        ["error", "ignore", "column:rest"].map(|word| format!("unknown_fields = '{word}'"));
+
+    for (parent, child, expected) in [
+        (error.as_str(), "", Some(BAD)),
+        ("", &error, Some(BAD)),
+        (&error, &ignore, Some(BAD)),
+        ("", "", Some(WARNING)),
+        (&column, &column, Some(WARNING)),
+        (&ignore, &error, None),
+        ("", &ignore, None),
+        (&format!("{error}, exclude = ['cart']"), &error, None),
+        (&format!("{error}, columns.rest = 'value.cart.coupon'"), &error, None),
+        ("columns.rest = 'value'", &error, None),
+    ] {
+        let text = output(&mut pipeline, &parent_and_child(parent, child), "preview").await;
+        let found = Vec::from_iter([BAD, WARNING].into_iter().filter(|message| text.contains(message)));
+        assert_eq!(found, Vec::from_iter(expected), "{parent}; {child}: {text}");
+    }
+}
+
+/// `verify` must still compare a record that was written before its mapping rejected it.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_record_whose_siblings_were_dropped_keeps_its_rows_and_can_be_verified() {
+    let mut pipeline = pipeline_with(&[CART, r#"{"id":2,"cart":{"items":[{"n":2}]}}"#]).await;
+
+    let log = output(&mut pipeline, &parent_and_child("", ""), "run --until-end").await;
+    assert!(log.contains("the data in cart.coupon is dropped") && !log.contains("hunter2"), "{log}");
+    assert_eq!((pipeline.schema.count("orders").await, pipeline.schema.count("lines").await), (2, 1));
+
+    let strict = parent_and_child("unknown_fields = 'error'", "");
+    let text = output(&mut pipeline, &strict, "verify").await;
+    assert!(text.contains("2 records replayed"), "{text}");
+}

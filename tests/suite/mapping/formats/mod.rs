@@ -1,0 +1,7 @@
+//! Properties that hold in every record format, for seeded random records.
+//!
+//! A [`datum::Datum`] is the meaning of a record, and a [`encode::Format`] turns it into a schema and bytes.
+
+mod datum;
+mod encode;
+mod properties;
