@@ -24,6 +24,7 @@ mod schema_files;
 mod server_costs;
 mod shared_upserts;
 mod tables;
+mod time_warnings;
 mod timestamp_triggers;
 mod triggers;
 mod unused_fields;

@@ -17,13 +17,16 @@ use crate::store::Tx;
 /// The second at which the server's time zone tables end, in January 2038.
 const END_OF_RULES: i64 = i32::MAX as i64;
 
-/// Gives a table or a custom statement the session's zone, or what the warning about a missing zone needs.
+/// Gives a table or a custom statement the session's zone, or what the warnings about zones need.
 pub(crate) async fn with_time_zone(tx: &mut Tx, mut table: Table) -> Result<Table, SinkError> {
     if let Some(zone) = tx.other_time_zone() {
         let computations = computations(tx, &table);
         table.objects.push(TableObject::OtherTimeZone { zone, computations });
     }
-    let Some(session_zone) = tx.server().local_zone().cloned() else { return Ok(table) };
+    let Some(session_zone) = tx.server().local_zone().cloned() else {
+        table.objects.push(TableObject::UtcSession { is_configured: tx.server().has_configured_zone() });
+        return Ok(table);
+    };
     let mut takes_instants = table.statement.is_some();
     for kind in table.kinds.iter_mut().flatten() {
         if let ColumnType::Timestamp { zone, until_2106, .. } = kind {

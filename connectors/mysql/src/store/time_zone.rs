@@ -19,6 +19,11 @@ impl ServerInfo {
         self.time_zone.as_ref().filter(|zone| !zone.is_utc())
     }
 
+    /// Returns whether the configuration names a zone, which may be UTC.
+    pub(crate) fn has_configured_zone(&self) -> bool {
+        self.time_zone.is_some()
+    }
+
     /// Returns the SQL that switches to the configured zone. It is empty, or another statement must follow.
     pub(super) fn set_time_zone(&self) -> String {
         self.local_zone().map(|zone| format!("SET time_zone = '{}'; ", zone.name())).unwrap_or_default()

@@ -107,6 +107,7 @@ impl<T: Table> TopicMappings<T> {
         warnings.extend(super::incomplete::warnings(topic, records));
         let mut envelope_warnings = super::envelopes::warnings(topic, records);
         envelope_warnings.extend(super::dropped::warnings(topic, records));
+        envelope_warnings.extend(super::evident::warnings(topic, records));
 
         let used_field_count = sample.is_field_used.values().filter(|is_used| **is_used).count();
         let total_field_count = sample.is_field_used.len();
@@ -147,11 +148,13 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
 /// - The option `newer` uses a log position, but the events do not say whether they are from a snapshot.
 /// - Neither the source nor the target applies a cascading foreign key.
 /// - An entry of `exclude` is misspelled.
+/// - A time is shifted or merged with another, or a label has moved.
 fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
     ambiguous::columns(mapping).next().is_some()
         || mapping.has_source_version()
         || disabled_actions(mapping).next().is_some()
         || !mapping.section.excluded.is_empty()
+        || super::evident::needs_sample(mapping)
 }
 
 impl<'r> TopicSample<'r> {

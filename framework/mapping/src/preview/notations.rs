@@ -124,7 +124,7 @@ fn from_maxwell(converter: &ColumnConverter, raw: &str, is_key: bool) -> Option<
 }
 
 /// Returns the MySQL type that an event from Canal gives for the field of a column, in lower case.
-fn source_type<T: Table>(step: &RowStep<'_, '_, T>, column: usize) -> Option<String> {
+pub(super) fn source_type<T: Table>(step: &RowStep<'_, '_, T>, column: usize) -> Option<String> {
     let Some(ColumnSource::Field(slot)) = &step.mapping.sources[column] else { return None };
     let types = json::fields(step.input.value?.field("mysqlType").ok()??.raw).ok()?;
 

@@ -198,6 +198,8 @@ fn describe_object<T: Table>(
         TableObject::DisabledAction { .. } => return None,
         // `Mapping::time_zone_warning` reports this for every write mode.
         TableObject::OtherTimeZone { .. } => return None,
+        // This matters only for the instants in sampled records.
+        TableObject::UtcSession { .. } => return None,
         // `Mapping::obstacles` reports these for every write mode.
         TableObject::WastedSequence { .. }
         | TableObject::UnusableSequence { .. }

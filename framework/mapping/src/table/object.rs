@@ -36,6 +36,8 @@ pub enum TableObject {
     UnvalidatedConstraint { name: String, fix: String },
     /// The session uses UTC only because no zone is configured, and the database's other clients do not.
     OtherTimeZone { zone: DatabaseZone, computations: Vec<Computation> },
+    /// The session uses UTC, and reads a time that is passed to the user's SQL in that zone.
+    UtcSession { is_configured: bool },
     /// A table that contains the rows of this one, by partitioning or by inheritance.
     Ancestor { name: String, is_partitioned: bool },
 }

@@ -67,6 +67,12 @@ impl Zone {
         self.rules.to_fixed_offset().ok().map(Offset::seconds)
     }
 
+    /// Returns whether the zone is going to have another offset than it has now.
+    pub(crate) fn has_daylight_saving(&self) -> bool {
+        let now = jiff::Timestamp::now();
+        self.rules.following(now).any(|change| change.offset() != self.rules.to_offset(now))
+    }
+
     /// Converts a local time in this zone to an instant. Both are in microseconds since 1970-01-01.
     fn instant(&self, local: i64) -> Result<i64, ConversionError> {
         let civil = Offset::UTC.to_datetime(with_same_rules(local)?);

@@ -1,0 +1,72 @@
+//! Finds the instants that the option `zone` turns into local times, where that can change a result.
+
+use crate::dialect::capability::Class;
+use crate::map::mapping::Mapping;
+use crate::map::row::RowBuilder;
+use crate::route::step::RowStep;
+use crate::table::column::Table;
+use crate::table::object::TableObject;
+use crate::value::wall_time::ParsedTimestamp;
+use crate::value::{self, ColumnReadOptions, Zone};
+
+const VERSION: &str = "newer compares instants as local times of zone, so it can ignore a newer record in the \
+    hour that repeats when the clocks go back. Change the column to a type that stores instants, such as \
+    timestamptz or MySQL's timestamp, and convert its values from that zone";
+const STATEMENT: &str = "zone turns this instant into a local time, but the sink's sessions use UTC. That is \
+    right for a DATETIME, and shifts a TIMESTAMP. For a TIMESTAMP, set session_time_zone to the same zone, which \
+    also applies to defaults and triggers. Otherwise, session_time_zone = \"UTC\" ends this warning";
+const EXPRESSION: &str = "zone turns this instant into a local time, but the sink's sessions use UTC, so the \
+    TIMESTAMP is shifted. Unless the expression converts it back, set session_time_zone to the same zone, which \
+    also applies to defaults and triggers";
+
+/// Returns the columns in which an instant can cause a warning, each with that warning.
+pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (usize, &'static str)> {
+    mapping.converters.iter().enumerate().filter_map(move |(column, converter)| {
+        let zone = converter.form.zone.as_ref().filter(|zone| zone.fixed_offset() != Some(0))?;
+        if converter.class != Class::WallTime {
+            return None;
+        }
+
+        if mapping.merge.version == Some(column) {
+            return zone.has_daylight_saving().then_some((column, VERSION));
+        }
+        Some((column, parameter_warning(mapping, column)?))
+    })
+}
+
+/// Returns the warning for a local time that is passed to the user's SQL, if the session may take it for UTC.
+fn parameter_warning<T: Table>(mapping: &Mapping<T>, column: usize) -> Option<&'static str> {
+    let is_configured = mapping.table.objects().iter().find_map(|object| match object {
+        TableObject::UtcSession { is_configured } => Some(*is_configured),
+        _ => None,
+    })?;
+    if mapping.is_statement() {
+        return (!is_configured).then_some(STATEMENT);
+    }
+
+    let expression = mapping.merge.expressions.iter().find(|one| one.parameters.contains(&column))?;
+    (mapping.converters[expression.column].class == Class::Instant).then_some(EXPRESSION)
+}
+
+/// Returns those of the [`columns`] for which a row has an instant.
+pub(super) fn findings<T: Table>(
+    step: &RowStep<'_, '_, T>,
+    row: &RowBuilder<'_>,
+) -> impl Iterator<Item = (usize, &'static str)> {
+    columns(step.mapping).filter(move |(column, _)| {
+        let time = row.cells[*column]
+            .and_then(|cell| step.mapping.converters[*column].json_and_form(cell, row.arena));
+        time.is_some_and(|(raw, form)| is_shifted_instant(raw, &form))
+    })
+}
+
+/// Returns whether a time is an instant whose zone differs from UTC, at least for a part of the year.
+fn is_shifted_instant(raw: &str, form: &ColumnReadOptions) -> bool {
+    let has_offset =
+        || ParsedTimestamp::parse(raw.trim_matches('"')).is_some_and(|time| time.offset.is_some());
+    let in_utc = ColumnReadOptions { reading: form.reading, zone: None };
+
+    let is_instant = form.unit().is_some() || has_offset();
+    let is_shifted = value::wall(raw, 6, form) != value::wall(raw, 6, &in_utc);
+    is_shifted || (is_instant && form.zone.as_ref().is_some_and(Zone::has_daylight_saving))
+}
