@@ -189,7 +189,8 @@ impl<'b> ValueDeserializer<'_, 'b> {
     }
 
     /// Visits an object as an enum. The variant is the name of the object's schema, or else the name of its
-    /// only field that is not null.
+    /// only field that is not null. An object with a variant among several fields is an error, because it could
+    /// otherwise be taken for an unknown type.
     pub(super) fn visit_variant<'de, V: Visitor<'de>>(
         self,
         variants: &'static [&'static str],
@@ -202,9 +203,24 @@ impl<'b> ValueDeserializer<'_, 'b> {
         }
 
         let mut entries = self.entries(&visitor)?;
+        let is_variant =
+            |(name, _): &Entry<'b>| name.value.as_text().is_some_and(|name| variants.contains(&name));
+        // With a schema, null stands for an alternative that is not set. Without one, it may be a unit variant.
+        let may_be_unit_variant = self.schema().is_none() && entries.iter().any(is_variant);
         if entries.len() > 1 {
             entries.retain(|(_, value)| !value.value.is_null());
         }
+
+        let is_ambiguous = match &entries[..] {
+            [entry @ (_, content)] => may_be_unit_variant && !is_variant(entry) && !content.value.is_object(),
+            several => several.iter().any(is_variant),
+        };
+        if is_ambiguous {
+            let fault =
+                ConversionError::new(Reason::WrongType, "an object that has other fields beside a variant");
+            return Err(TypeError::from_fault(&fault, &visitor));
+        }
+
         let only_field = match entries[..] {
             [(name, value)] => name.value.as_text().map(|name| (name, value)),
             _ => None,

@@ -247,6 +247,77 @@ fn a_known_type_never_selects_the_other_variant() {
     assert_eq!(child.code::<Child>(), "wrong_type");
 }
 
+#[derive(Debug, PartialEq, Deserialize)]
+struct Cents {
+    cents: i64,
+}
+
+/// The kind of type that the guide shows for an envelope with further fields.
+#[derive(Debug, PartialEq, Deserialize)]
+struct WideEnvelope {
+    #[serde(rename = "Paid")]
+    paid: Option<Cents>,
+}
+
+#[test]
+fn a_variant_among_several_fields_makes_the_record_bad_in_every_format() {
+    let proto = r#"syntax = "proto3"; message Any { oneof kind { P Paid = 1; P Lost = 2; } string trace = 9; }
+        message P { int64 cents = 1; }"#;
+    let avro = r#"{"type":"record","name":"Any","fields":[
+        {"name":"Paid","type":["null",{"type":"record","name":"P","fields":[{"name":"cents","type":"long"}]}]},
+        {"name":"Lost","type":["null","P"]},{"name":"trace","type":"string"}]}"#;
+    let member = r#""optional":true,"type":"struct","fields":[{"field":"cents","type":"int64"}]"#;
+    let connect = connect_struct(&[("Paid", member), ("Lost", member), ("trace", r#""type":"string""#)]);
+    let connect = connect.replacen('{', r#"{"name":"shop.Any","#, 1);
+    let titled = r#"{"title":"Any","type":"object","properties":{"trace":{"type":"string"}}}"#;
+
+    let known = [
+        Sample::registered(Language::Protobuf, proto, &delimited(1, b"\x08\x07")),
+        Sample::avro(avro, b"\x02\x0e\0\x02a"),
+        Sample::connect(&connect, r#"{"Paid":{"cents":7},"Lost":null,"trace":"a"}"#),
+        Sample::registered(Language::Json, titled, br#"{"Paid":{"cents":7},"trace":"a"}"#),
+        Sample::json(r#"{"trace":"a","Paid":{"cents":7}}"#),
+    ];
+    for (index, sample) in known.iter().enumerate() {
+        assert_eq!(sample.code::<Event>(), "wrong_type", "sample {index}");
+        assert_eq!(sample.value::<WideEnvelope>().paid, Some(Cents { cents: 7 }), "sample {index}");
+    }
+
+    let unknown = [
+        Sample::registered(Language::Protobuf, proto, &delimited(2, b"\x08\x07")),
+        Sample::avro(avro, b"\0\x02\x0e\x02a"),
+        Sample::avro(avro, b"\0\0\x02a"),
+        Sample::connect(&connect, r#"{"Paid":null,"Lost":{"cents":7},"trace":"a"}"#),
+    ];
+    for (index, sample) in unknown.iter().enumerate() {
+        assert_eq!(sample.value::<Event>(), Event::Other, "sample {index}");
+        assert_eq!(sample.value::<WideEnvelope>().paid, None, "sample {index}");
+    }
+}
+
+#[test]
+fn a_null_variant_counts_only_without_a_schema_and_beside_no_object() {
+    for beside in [r#""a""#, "7", "true", "[1]"] {
+        let sample = Sample::json(&format!(r#"{{"shop.Shipped":null,"trace":{beside}}}"#));
+        assert_eq!(sample.code::<Event>(), "wrong_type", "{beside}");
+    }
+
+    assert_eq!(Sample::json(r#"{"Paid":null,"Refunded":{"cents":7}}"#).value::<Event>(), Event::Other);
+    assert_eq!(Sample::json(r#"{"Lost":null,"trace":"a"}"#).value::<Event>(), Event::Other);
+    assert_eq!(Sample::json(r#"{"shop.Shipped":null}"#).value::<Event>(), Event::Sent);
+    assert_eq!(
+        Sample::json(r#"{"shop.Shipped":null,"Paid":{"cents":7}}"#).value::<Event>(),
+        Event::Paid { cents: 7 }
+    );
+}
+
+#[test]
+fn the_name_of_a_schema_selects_its_variant_whatever_its_fields_are_called() {
+    let record = r#"{"type":"record","name":"shop.Shipped","fields":[
+        {"name":"Paid","type":"int"},{"name":"by","type":"int"}]}"#;
+    assert_eq!(Sample::avro(record, b"\x0e\x0e").value::<Event>(), Event::Sent);
+}
+
 #[test]
 fn maps_have_typed_keys_and_values() {
     let schema = format!(r#"{{"type":"map","keys":{{"type":"int32"}},"values":{{{CONNECT_DECIMAL}}}}}"#);
