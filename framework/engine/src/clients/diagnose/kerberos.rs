@@ -17,9 +17,10 @@ const WRONG_KEYTAB: &str =
 const WRONG_SERVICE: &str =
     "Check that sasl.kerberos.service.name and the broker's host name form the broker's principal";
 const NO_KDC: &str = "Check that the KDC is running, and its address in krb5.conf";
-const EXPIRED: &str =
-    "Renew the ticket cache. With a keytab in KRB5_CLIENT_KTNAME, that happens once the KDC answers";
-const UNKNOWN: &str = "Check krb5.conf and the keytab. KRB5_TRACE=/dev/stderr shows each step";
+const EXPIRED: &str = "Renew the ticket cache. With a keytab in KRB5_CLIENT_KTNAME, that happens once the KDC \
+     answers, unless the keytab has an outdated key";
+const UNKNOWN: &str = "Check krb5.conf and the keytab. With a keytab on a read-only file system, set \
+     KRB5CCNAME=MEMORY:oncesink. KRB5_TRACE=/dev/stderr shows each step";
 
 /// The beginnings of MIT's messages for causes that do not pass, each with its advice.
 const REFUSALS: [(&str, &str); 6] = [
@@ -55,9 +56,13 @@ impl<'t> KerberosFailure<'t> {
             return Some(refusal("the broker rejects the ticket", REJECTED_TICKET));
         }
 
-        // The cause is in parentheses, after a general text of GSSAPI.
+        // The cause is in parentheses, after a general text of GSSAPI. "Success" means that there is no other.
         let (_, text) = super::brokers::plain(error_text).split_once("GSSAPI Error: ")?;
-        let cause = text.split_once(" (").and_then(|(_, rest)| rest.strip_suffix(')')).unwrap_or(text);
+        let cause = match text.split_once(" (") {
+            Some((general, "Success)")) => general,
+            Some((_, rest)) => rest.strip_suffix(')').unwrap_or(text),
+            None => text,
+        };
 
         let has_cause = |(beginning, _): &(&str, &str)| cause.starts_with(beginning);
         if let Some((_, advice)) = REFUSALS.into_iter().find(has_cause) {
@@ -96,5 +101,14 @@ mod tests {
             let failure = KerberosFailure::parse(&error_text).expect(cause);
             assert_eq!((failure.cause, failure.advice, failure.is_refusal), (cause, advice, is_refusal));
         }
+    }
+
+    #[test]
+    fn success_is_never_the_cause_of_a_failure() {
+        let error_text = "sasl_ssl://b:1/1: SASL(-1): generic failure: GSSAPI Error: The referenced credential has \
+                          expired (Success) (after 4ms in state AUTH_REQ)";
+
+        let failure = KerberosFailure::parse(error_text).expect("a failure");
+        assert_eq!((failure.cause, failure.is_refusal), ("The referenced credential has expired", false));
     }
 }
