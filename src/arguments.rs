@@ -171,8 +171,9 @@ pub(crate) enum CliCommand {
     /// Compare the tables with the records in their topics
     ///
     /// Replays the records up to the stored offsets into temporary tables, and reports the rows that are
-    /// missing, extra or different. It changes nothing, and the sink can keep running. The exit code is 0 if
-    /// the tables are equal, 1 if they are different, and 4 if something could not be compared.
+    /// missing, extra or different. It changes nothing without --repair, and the sink can keep running. The
+    /// exit code is 0 if the tables are equal, 1 if they are different, and 4 if something could not be
+    /// compared.
     #[command(after_help = examples(&["verify", "verify orders --values --examples 100", "verify --allow-unverified", "verify orders --repair", "verify --before-takeover"]))]
     Verify(crate::commands::verify::VerifyArgs),
 

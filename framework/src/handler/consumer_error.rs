@@ -23,7 +23,7 @@ pub struct ConsumerError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum ConsumerErrorKind {
-    /// An option is missing or invalid.
+    /// An option is missing or invalid, or the consumer was renamed and its old name has stored offsets.
     InvalidOption,
     /// The consumer or its relay could not start, as after a rejected login or a failed migration.
     StartRefused,

@@ -73,7 +73,8 @@ pub(crate) struct VerifyArgs {
     #[arg(long, value_name = "FILE", requires = "repair", help_heading = REPAIRING, conflicts_with = "yes")]
     sql: Option<PathBuf>,
 
-    /// Save the SQL that reverses the repair in this directory. The default is the working directory
+    /// Save the SQL that reverses the repair in this directory. The default is the first writable one of the
+    /// working directory, TMPDIR and /dev/shm
     #[arg(long, value_name = "DIR", requires = "repair", help_heading = REPAIRING)]
     reverse_dir: Option<PathBuf>,
 
