@@ -4,4 +4,5 @@
 
 mod datum;
 mod encode;
+mod parameters;
 mod properties;
