@@ -14,12 +14,23 @@ struct Attempt {
     column_type: &'static str,
     value: String,
     zone: &'static str,
+    /// The pattern of a value whose digits spell a date or a time.
+    pattern: Option<&'static str>,
     options: BTreeMap<&'static str, String>,
 }
 
 impl Attempt {
     fn new(column_type: &'static str, value: impl ToString, zone: &'static str) -> Self {
-        Self { column_type, value: value.to_string(), zone, options: BTreeMap::new() }
+        Self { column_type, value: value.to_string(), zone, pattern: None, options: BTreeMap::new() }
+    }
+
+    fn spelled(self, pattern: &'static str) -> Self {
+        Self { pattern: Some(pattern), ..self }
+    }
+
+    fn in_csv(mut self) -> Self {
+        self.options.insert("format", "format = 'csv'\nfields = ['c']\n".to_owned());
+        self
     }
 
     fn with(mut self, option: &'static str, value: &str) -> Self {
@@ -36,9 +47,13 @@ impl Attempt {
         let mut messages = BTreeSet::new();
         loop {
             let options = String::from_iter(self.options.values().map(String::as_str));
-            let record = format!(r#"{{"c":{}}}"#, self.value);
+            let record = if self.options.contains_key("format") {
+                format!(r#"{{"value":"{}"}}"#, self.value)
+            } else {
+                format!(r#"{{"value":{{"c":{}}}}}"#, self.value)
+            };
             let folder = folder_with(&format!("c {}", self.column_type), &options, &record);
-            let output = folder.assert_output(PRINT, 0, "").await;
+            let output = folder.assert_output(&format!("{PRINT} --whole"), 0, "").await;
 
             let Some(message) = output.lines().find(|line| line.contains(" is bad: ")) else {
                 let row = format!(r#""insert":{{"c":"{expected}"}}"#);
@@ -54,6 +69,12 @@ impl Attempt {
     }
 
     fn follow(&mut self, message: &str) {
+        // This user takes the first remedy that could apply.
+        let before_units = message.split("epoch-").next().unwrap_or_default();
+        if let Some(pattern) = self.pattern.filter(|_| before_units.contains("time_format")) {
+            return self.set("columns.c.time_format", pattern);
+        }
+
         if message.contains("set the option zone") {
             self.set("zone", self.zone);
         }
@@ -115,6 +136,39 @@ async fn a_quoted_number_gets_its_unit() {
         attempt("date").assert_stores("1990-03-14").await;
         attempt("timestamptz").assert_stores("1990-03-13T23:00:00Z").await;
     }
+}
+
+#[tokio::test]
+async fn digits_that_spell_a_time_get_a_format() {
+    for (column_type, digits, pattern, expected) in [
+        ("time", "0830", "HHmm", "08:30:00"),
+        ("time", "1430", "HHmm", "14:30:00"),
+        ("date", "20270201", "yyyyMMdd", "2027-02-01"),
+        ("timestamp", "202702011430", "yyyyMMddHHmm", "2027-02-01T14:30:00"),
+        ("timestamp", "20270201143000", "yyyyMMddHHmmss", "2027-02-01T14:30:00"),
+    ] {
+        let attempt = |value: &str| Attempt::new(column_type, value, "UTC").spelled(pattern);
+        attempt(&format!("\"{digits}\"")).assert_stores(expected).await;
+        attempt(digits).in_csv().assert_stores(expected).await;
+        if !digits.starts_with('0') {
+            attempt(digits).assert_stores(expected).await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_date_in_csv_gets_a_format_beside_other_options() {
+    let day = || Attempt::new("date", 20_270_201, "UTC").spelled("yyyyMMdd").in_csv();
+    day().with("times", "epoch-ms").assert_stores("2027-02-01").await;
+    day().with("columns.c.as", "date").assert_stores("2027-02-01").await;
+}
+
+#[tokio::test]
+async fn a_count_in_csv_gets_its_unit() {
+    let seconds = |column_type| Attempt::new(column_type, 1_796_081_400, "UTC").in_csv();
+    seconds("timestamp").assert_stores("2026-11-30T23:30:00").await;
+    seconds("date").with("times", "epoch-ms").assert_stores("2026-11-30").await;
+    Attempt::new("time", 43_200, "UTC").in_csv().assert_stores("12:00:00").await;
 }
 
 #[tokio::test]

@@ -458,8 +458,9 @@ impl ColumnConverter {
         };
         if Value::Json(raw).is_number() && form.unit().is_none() {
             let what = format!(
-                "a number (set the option times to its unit: {TIMESTAMP_UNITS}; a count of days, which has up \
-                 to 5, needs as = \"epoch-days\" instead)"
+                "a number (set time_format = \"...\" for the column if the digits spell a date, such as \
+                 20261130; if they count from 1970, set the option times to their unit: {TIMESTAMP_UNITS}; a \
+                 count of days, which has up to 5, needs as = \"epoch-days\" instead)"
             );
             return Err(ConversionError::new(Reason::WrongType, what));
         }

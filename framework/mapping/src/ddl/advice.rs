@@ -162,13 +162,17 @@ impl<T: Table> RowStep<'_, '_, T> {
         let (raw, form) = converter.json_and_form(row.cells[index]?, row.arena)?;
 
         let has_digits = raw.contains(|next: char| next.is_ascii_digit());
-        let may_be_marker = matches!(mapping.section.text, Some(TextFormat::Csv(_)))
+        let is_csv = matches!(mapping.section.text, Some(TextFormat::Csv(_)));
+        let may_be_marker = is_csv
             && !has_digits
             && (converter.is_number() || converter.is_time() || converter.class == Class::Boolean);
         let has_marker = matches!(&mapping.section.text, Some(TextFormat::Csv(csv)) if csv.null.is_some());
         let is_timestamp = value::wall(raw, 6, &form).is_ok();
         let is_unreadable_time = converter.is_time() && reason == Reason::NotATime && !is_timestamp;
         let is_count = converter.conversion.is_none() && raw.trim_matches('"').parse::<u64>().is_ok();
+        // In CSV, the option `times` takes all digits for a count, unless the column has its own option.
+        let may_spell_date =
+            is_csv && is_count && converter.form.unit().is_none() && converter.time_format.is_none();
         let may_be_position = is_count && converter.class == Class::Enum;
         let may_be_set = (raw == "[]" || raw.starts_with("[\"")) && BinlogReader::of(self).is_some();
         let name = &mapping.table.columns()[index].name;
@@ -187,6 +191,13 @@ impl<T: Table> RowStep<'_, '_, T> {
                 if raw.starts_with(['{', '[']) && converter.detail.element.is_none() =>
             {
                 set("store each new value as JSON text, in which strings have quotes", "as = \"json-text\"")
+            }
+            (Class::Date, Reason::NotATime | Reason::Inexact) if is_timestamp && may_spell_date => {
+                Some(format!(
+                    "read digits that spell a date, such as 20261130, set time_format = \"...\" for {name}; or, \
+                     if they count from 1970, to {}",
+                    self.advice_for_date(row, index, raw, &form)
+                ))
             }
             (Class::Date, Reason::NotATime | Reason::Inexact) if is_timestamp => {
                 Some(self.advice_for_date(row, index, raw, &form))

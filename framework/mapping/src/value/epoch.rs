@@ -15,17 +15,22 @@ pub(crate) const TIMESTAMP_UNITS: &str =
 pub(crate) const TIME_OF_DAY_UNITS: &str =
     "\"epoch-s\" for about 5 digits, \"epoch-ms\" for 8, \"epoch-us\" for 11, \"epoch-ns\" for 14";
 
-/// Returns the advice for a number in `column` whose meaning no option gives.
+/// Returns the advice for digits in `column` whose meaning no option gives. `time_format` comes first, because
+/// a wrong format usually fails, whereas a wrong unit is accepted.
 #[cold]
 pub(crate) fn unit_advice(column: &str, is_time_of_day: bool) -> String {
-    let option = format!("set as = \"UNIT\" for {column}");
+    let set_format = format!("set time_format = \"...\" for {column}");
+    let set_unit = format!("set as = \"UNIT\" for {column}");
     if is_time_of_day {
-        return format!("{option}: {TIME_OF_DAY_UNITS}");
+        return format!(
+            "{set_format} if the digits spell a time with a two-digit hour, such as 1430; if they count from \
+             midnight, {set_unit}: {TIME_OF_DAY_UNITS}"
+        );
     }
 
     format!(
-        "{option}: {TIMESTAMP_UNITS}, or, in a date column, \"epoch-days\" for up to 5; a date such as \
-         20261130 needs time_format instead"
+        "{set_format} if the digits spell a date, such as 20261130 or 202611301430; if they count from 1970, \
+         {set_unit}: {TIMESTAMP_UNITS}, or, in a date column, \"epoch-days\" for up to 5"
     )
 }
 
