@@ -9,6 +9,7 @@ mod conditional_deletes;
 mod config_directory;
 mod configuration;
 mod conversion_advice;
+mod delete_advice;
 mod demo;
 mod demo_records;
 mod environment;
