@@ -4,10 +4,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use oncesink_test_support::postgres::Schema;
-use oncesink_test_support::{Servers, programs, url};
+use oncesink_test_support::{Servers, eventually_within, programs, url};
 
 use super::{assert_continues_exactly, block, deployment, page, run_tool};
-use crate::harness::{Mysql, Sqlite, TIMEOUT, TestDatabase, TestPipeline, on_all};
+use crate::harness::{
+    Mysql, Sqlite, TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline, drop_internal_tables, on_all,
+};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
@@ -103,7 +105,10 @@ fn dump<P: DumpedDatabase>(pipeline: &TestPipeline<P>, folder: &Path) {
 
 /// Restores the dump into a new database, and points the pipeline at it. Returns the old database.
 async fn restore<P: DumpedDatabase>(pipeline: &mut TestPipeline<P>, folder: &Path) -> P {
-    let restored = P::empty().await;
+    restore_into(P::empty().await, pipeline, folder)
+}
+
+fn restore_into<P: DumpedDatabase>(restored: P, pipeline: &mut TestPipeline<P>, folder: &Path) -> P {
     let [_, restore] = restored.clients();
     restore.run("pg_restore", folder);
 
@@ -164,8 +169,8 @@ async fn a_dump_from_before_the_internal_tables_is_restored_exactly<P: DumpedDat
     pipeline.cli("migrate").await.assert_success();
 
     let refusal = format!(
-        "{}/0 at 40. After a loss, they can be too low. After a restore, they are too high, and the position is \
-         where the sink first began",
+        "{}/0 at 40. After a loss, they can be too low. After a restore, they are too high. If the restored \
+         tables do not reflect the topic yet, the position is where the sink first began",
         pipeline.topic
     );
     pipeline.cli("run --until-end").await.assert_failure(3, &refusal);
@@ -173,6 +178,123 @@ async fn a_dump_from_before_the_internal_tables_is_restored_exactly<P: DumpedDat
     pipeline.cli(&first_position).await.assert_success();
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.number("SELECT n FROM totals").await, 50);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dump_without_the_internal_tables_is_recovered_as_a_loss() {
+    let mut pipeline = deployment(Schema::empty().await, "partial").await;
+    pipeline.sink_lines = "mirror_offsets = true".to_owned();
+    assert_continues_exactly(&mut pipeline).await;
+
+    let folder = tempfile::tempdir().unwrap();
+    drop_internal_tables(&pipeline.schema).await;
+    dump(&pipeline, folder.path());
+    let _old = restore(&mut pipeline, folder.path()).await;
+
+    pipeline.cli("migrate").await.assert_success();
+    pipeline.cli("check").await.assert_failure(3, "Otherwise, the stored offsets are lost or hidden");
+
+    for partition in 0..2 {
+        let next = format!("SELECT max(seq) + 1 FROM {} WHERE partition_id = {partition}", pipeline.topic);
+        let position = pipeline.schema.number(&next).await;
+        pipeline
+            .cli(&format!("reset ledger @/{partition} --to {position} --reason lost"))
+            .await
+            .assert_success();
+    }
+    assert_continues_exactly(&mut pipeline).await;
+}
+
+/// Returns a pipeline that names its table with `schema`, and whose rows a procedure counts in `totals`.
+async fn qualified_pipeline<P: TestDatabaseServer>(database: P, schema: &str) -> TestPipeline<P> {
+    let kafka = Servers::shared().await.kafka();
+    let mut pipeline = TestPipeline::unmigrated_at(kafka, database, "qualified", 2).await;
+    pipeline.sink_lines = format!("table.table = '{schema}.{}'", pipeline.topic);
+
+    let update = format!("UPDATE {schema}.totals SET n = n + 1");
+    let body = if P::KIND == "mysql" { update } else { format!("LANGUAGE sql AS '{update}'") };
+    for statement in [
+        "CREATE TABLE totals (n bigint); INSERT INTO totals VALUES (0)".to_owned(),
+        format!("CREATE PROCEDURE tally() {body}"),
+        P::after_insert("tallied", &pipeline.topic, "true", "CALL tally();"),
+    ] {
+        pipeline.schema.execute(&statement).await;
+    }
+    pipeline
+}
+
+/// Writes records before and after a dump.
+async fn dump_between_records<P: DumpedDatabase>(pipeline: &mut TestPipeline<P>, folder: &Path) {
+    pipeline.cli("migrate").await.assert_success();
+    assert_continues_exactly(pipeline).await;
+    dump(pipeline, folder);
+    assert_continues_exactly(pipeline).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_repeated_search_path_finds_the_restored_offsets() {
+    let mut pipeline = qualified_pipeline(Schema::empty().await, "public").await;
+    let set_search_path = async |database: &Schema| {
+        let name = database.texts("SELECT current_database()::text").await.remove(0);
+        database.execute(&block("sql", "search_path").replace("shop_restored", &name)).await;
+    };
+    pipeline.schema.execute("CREATE SCHEMA app_data").await;
+    set_search_path(&pipeline.schema).await;
+
+    let folder = tempfile::tempdir().unwrap();
+    dump_between_records(&mut pipeline, folder.path()).await;
+    let _old = restore(&mut pipeline, folder.path()).await;
+    pipeline.cli("status").await.assert_failure(3, "migrate");
+
+    set_search_path(&pipeline.schema).await;
+    pipeline.cli("status").await.assert_success();
+    pipeline.cli("check").await.assert_success();
+
+    assert_continues_exactly(&mut pipeline).await;
+    assert_eq!(pipeline.schema.number("SELECT n FROM totals").await, pipeline.expected_rows());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn nothing_is_written_under_the_old_name_of_a_mysql_database() {
+    let old = Mysql::empty().await;
+    let old_name = old.database.name().to_owned();
+    let mut pipeline = qualified_pipeline(old, &old_name).await;
+    let folder = tempfile::tempdir().unwrap();
+    dump_between_records(&mut pipeline, folder.path()).await;
+    let old_rows = pipeline.expected_rows();
+
+    let restored = Mysql::empty().await;
+    let new_name = restored.database.name().to_owned();
+    let file = folder.path().join("shop.sql");
+    let dumped = std::fs::read_to_string(&file).unwrap();
+    let corrected = dumped.replace(&format!("{old_name}.totals"), &format!("{new_name}.totals"));
+    std::fs::write(&file, corrected).unwrap();
+    let old = restore_into(restored, &mut pipeline, folder.path());
+
+    // The trigger and the procedure run as the account that has defined them.
+    old.database.execute_as_root(&format!("GRANT ALL ON {new_name}.* TO {}", old.database.account())).await;
+    pipeline.url = url::with_database(old.url(), &new_name);
+
+    // The configuration still has the old name.
+    if !old.texts("SELECT version()").await[0].contains("MariaDB") {
+        old.database.execute_as_root(&block("sql", "READ ONLY").replace("shop", &old_name)).await;
+
+        let process = pipeline.run();
+        let is_refused = |text: &String| text.contains("error 3989");
+        eventually_within(TIMEOUT, || async { process.text() }, is_refused).await;
+        process.terminate();
+        process.wait_exit(TIMEOUT).await;
+    }
+
+    pipeline.sink_lines = pipeline.sink_lines.replace(&old_name, &new_name);
+    pipeline.cli("check").await.assert_failure(3, "--to stored");
+    pipeline.cli("reset ledger @ --to stored --reason restored").await.assert_success();
+
+    assert_continues_exactly(&mut pipeline).await;
+    assert_eq!(pipeline.schema.number("SELECT n FROM totals").await, pipeline.expected_rows());
+    assert_eq!(old.count(&pipeline.topic).await, old_rows);
+    assert_eq!(old.number("SELECT n FROM totals").await, old_rows);
 }
 
 #[tokio::test(flavor = "multi_thread")]

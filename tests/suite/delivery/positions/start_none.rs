@@ -15,6 +15,8 @@ on_all!(
 
 const NONE: &str = "start = 'none'";
 const REASON: &str = "and start is";
+const COST: &str = "duplicates no row of this target, but can bring back older values and deleted rows if a key \
+                    is in several partitions or topics";
 
 /// Runs a command line with this configuration, and asserts that it succeeds.
 async fn operate(config: &str, line: &str) {
@@ -32,10 +34,10 @@ async fn a_sink_without_offsets_waits_for_a_reset<P: TestDatabase>() {
     pipeline.cli("reset ledger @ --reason first").await.assert_failure(2, "--to");
     let status = pipeline.cli("status").await.out;
     assert!(status.contains("stopped") && status.contains(REASON), "{status}");
-    assert!(status.contains("duplicates no row of this target, run: oncesink reset"), "{status}");
+    assert!(status.contains(&format!("{COST}, run: oncesink reset")), "{status}");
 
     let process = pipeline.run();
-    let line = wait_for_log(&process, &[REASON, "duplicates no row of this target"]).await;
+    let line = wait_for_log(&process, &[REASON, COST]).await;
     assert_eq!(pipeline.schema.count("kafka_offsets").await, 0);
 
     let (_, reset) = line.text.split_once("run: oncesink ").expect("a command");

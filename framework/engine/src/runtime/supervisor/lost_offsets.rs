@@ -137,7 +137,8 @@ impl LostOffsetsGuard {
             };
             reason += &format!(
                 ". The sink has run before, because Kafka has its mirrored offsets: {}. After a loss, they can \
-                 be too low. After a restore, they are too high, and the position is {beginning}",
+                 be too low. After a restore, they are too high. If the restored tables do not reflect the topic \
+                 yet, the position is {beginning}. Otherwise, the stored offsets are lost or hidden",
                 mirrored.join(", ")
             );
         }
