@@ -116,7 +116,8 @@ async fn keys_that_lose_their_fraction_are_reported<P: TestDatabase>() {
         ("table = 't', columns.n.add = true", false),
         ("table = 't'", true),
     ] {
-        let options = format!("table = {{ mode = 'upsert', key_from = 'value', {options} }}");
+        let options =
+            format!("table = {{ mode = 'upsert', delete = 'none', key_from = 'value', {options} }}");
         assert_eq!(check_warns(&mut pipeline, &options, MERGED).await, warns, "{options}");
     }
     assert!(run_warns(&pipeline, MERGED).await);
@@ -124,7 +125,8 @@ async fn keys_that_lose_their_fraction_are_reported<P: TestDatabase>() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_different_times_with_the_same_whole_key_are_reported() {
-    const OPTIONS: &str = "table = { table = 't', mode = 'upsert', key_from = 'value', times = 'epoch-ns' }";
+    const OPTIONS: &str =
+        "table = { table = 't', mode = 'upsert', delete = 'none', key_from = 'value', times = 'epoch-ns' }";
     let values = [
         r#"{"id":1,"at":1796040000120000001}"#,
         r#"{"id":1,"at":"2026-11-30T13:00:00.120000001+01:00"}"#,
