@@ -65,9 +65,14 @@ pub(super) async fn event_ids(
         );
     }
 
+    let nulls = dedupe.null_warnings(&records);
+    for warning in &nulls {
+        text += &format!("; {warning}");
+    }
+
     let is_wrong = good == 0 && bad.iter().any(|bad| !sample.is_in_dead_letter_range(bad));
     let finding = CheckFinding::new("dedupe", topic, if is_wrong { Err(text) } else { Ok(text) });
-    Some(finding.warning_if(good < all || unlike > 0))
+    Some(finding.warning_if(good < all || unlike > 0 || !nulls.is_empty()))
 }
 
 /// Warns if different events in different topics have the same id, as when each producer counts from 1.

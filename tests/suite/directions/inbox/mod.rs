@@ -5,6 +5,7 @@ mod debezium;
 mod embedded;
 mod expiry;
 mod kills;
+mod nulls;
 mod paths;
 mod start;
 

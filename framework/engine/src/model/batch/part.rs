@@ -156,6 +156,11 @@ impl Part {
         self.duplicates.len()
     }
 
+    /// Iterates over the records that `dedupe` leaves out.
+    pub(crate) fn duplicate_records(&self) -> impl Iterator<Item = Record<'_>> {
+        self.duplicates.iter().filter_map(|offset| self.slice.record(self.slice.index_of(*offset)?))
+    }
+
     /// Returns the timestamp of the first record, even if that record is bad. Returns `None` if the part has
     /// no records.
     pub(crate) fn first_timestamp(&self) -> Option<Option<i64>> {

@@ -98,6 +98,11 @@ impl DedupeOptions {
         values.filter(|(id, value)| first.entry(*id).or_insert(*value) != value).count()
     }
 
+    /// Returns the parts of the id that a record has, each with its path.
+    pub(super) fn parts<'r>(&self, record: &Record<'r>) -> impl Iterator<Item = (&Path, Cow<'r, [u8]>)> {
+        self.paths.iter().filter_map(move |path| Some((path, read(path, record).ok()?)))
+    }
+
     /// Hashes the record's event id. It uses SHA-256, because anyone who could make two ids collide could
     /// suppress somebody else's event.
     pub(super) fn id(&self, group: &str, record: &Record<'_>) -> Result<Uuid, Box<BadRecord>> {

@@ -6,6 +6,7 @@
 //! revoked.
 
 mod id;
+mod nulls;
 mod paths;
 mod plan;
 

@@ -25,7 +25,7 @@ const ROUNDS: usize = 8;
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct DedupeState {
-    dedupe: DedupeOptions,
+    pub(super) dedupe: DedupeOptions,
     group: Arc<str>,
     /// The number of batches that will still look up their ids first. This affects only speed.
     lookup_first_batches: AtomicU32,

@@ -11,6 +11,7 @@ use crate::clients::schemas::AwaitedSchemas;
 use crate::model::accounting::TopicCounts;
 use crate::model::batch::{Batch, Part};
 use crate::model::error::BadRecord;
+use crate::model::inbox::DedupeOptions;
 use crate::model::record::Record;
 use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
@@ -99,9 +100,31 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             }
         }
 
+        self.report_null_duplicates(batch);
         self.report_fields(batch);
         self.conflicts = 0;
         self.report_database_up();
+    }
+
+    /// Logs once for each topic that a null value was dropped as a duplicate.
+    fn report_null_duplicates(&self, batch: &Batch) {
+        for part in batch.parts() {
+            let mut duplicates = part.duplicate_records();
+            if let Some(text) = duplicates.find_map(|record| DedupeOptions::null_duplicate_warning(&record)) {
+                self.settings.bad_record_log.remark(&part.topic_partition().topic, "null duplicate", &text);
+            }
+        }
+    }
+
+    /// Logs once for each topic that a sampled event id is the text `null`.
+    fn report_null_ids(&self, batch: &Batch) {
+        let Some(inbox) = &self.settings.inbox else { return };
+        for part in batch.parts() {
+            let mut sample = part.duplicate_records().chain(part.records()).take(SAMPLE_MAX);
+            if let Some(text) = sample.find_map(|record| inbox.dedupe.null_id_warning(&record)) {
+                self.settings.bad_record_log.remark(&part.topic_partition().topic, "null id", &text);
+            }
+        }
     }
 
     /// Periodically compares a batch's records with the configured field paths, and logs missing and unmapped
@@ -112,6 +135,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         if !log.is_sample_due(batch.len() >= SAMPLE_MIN, Instant::now()) {
             return;
         }
+        self.report_null_ids(batch);
 
         let mut samples: BTreeMap<&str, Vec<Record<'_>>> = BTreeMap::new();
         for part in batch.parts() {
