@@ -50,6 +50,40 @@ async fn canals_notations_and_a_hidden_truncate_are_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn label_that_has_moved_is_reported_but_a_translated_one_is_not() {
+    const MOVED: &str = "has another position";
+    let types =
+        r#","mysqlType":{"id":"int","kind":"enum('new','on, hold','Paid')","gear":"SET('it''s', 'b')"}"#;
+    let event = Canal.event("insert", r#"{"id":"1","kind":"2","gear":"1"}"#, types);
+    let pipeline = pipeline_with::<Schema>("id integer PRIMARY KEY, kind text, gear text", &[event]).await;
+    let recipe = |kind: &str, gear: &str| {
+        Canal.recipe(&format!(
+            "columns.kind = {{ as = 'enum', labels = {kind} }}\ncolumns.gear = {{ as = 'set', labels = {gear} }}"
+        ))
+    };
+
+    let wrong = recipe("['new', 'Paid']", r#"["a", "it's"]"#);
+    let right = recipe("['new', 'new', 'Paid']", "['eins', 'zwei']");
+    assert_warnings(&pipeline, &wrong, &right, &[MOVED, "boats.kind: ", "boats.gear: "]).await;
+
+    let CommandOutput { code, err, .. } = run(&pipeline, &wrong, "run --until-end").await;
+    assert!(code == 0 && err.contains(MOVED), "{err}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn canals_change_without_data_stops_and_another_table_is_skipped() {
+    let statement = |table: &str, kind: &str| {
+        format!(r#"{{"database":"shop","table":"{table}","isDdl":false,"type":"{kind}","data":null}}"#)
+    };
+
+    for kind in ["INSERT", "UPDATE", "DELETE"] {
+        let events = [statement("sessions", kind), statement("boats", kind)];
+        let pipeline = pipeline_with::<Schema>("id integer PRIMARY KEY", &events).await;
+        run(&pipeline, &Canal.recipe(""), "run --until-end").await.assert_failure(4, "/0@1");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn maxwells_binary_keys_and_empty_sets_are_reported() {
     let event = Maxwell.event("bootstrap-insert", r#"{"id":"AQ==","gear":[""]}"#, "");
     let pipeline = pipeline_with::<Schema>("id bytea PRIMARY KEY, gear text[]", &[event]).await;
