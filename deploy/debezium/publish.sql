@@ -44,6 +44,13 @@ BEGIN
         END LOOP;
         COMMIT;
     END LOOP;
+    FOR root IN
+        SELECT indrelid FROM pg_index, pg_publication_rel, pg_publication p
+         WHERE indisprimary AND NOT indimmediate
+           AND indrelid = prrelid AND p.oid = prpubid AND pubname = 'oncesink'
+    LOOP
+        RAISE WARNING '% has a deferrable primary key: its copy can lose rows when keys change', root;
+    END LOOP;
 END $$;
 
 SELECT 'table.exclude.list='

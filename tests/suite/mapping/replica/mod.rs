@@ -2,6 +2,7 @@
 
 mod mode;
 mod null_characters;
+mod publication;
 mod warnings;
 
 use oncesink_test_support::kafka::Record;
