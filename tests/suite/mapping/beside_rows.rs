@@ -86,7 +86,7 @@ async fn other_policies_warn_about_a_record_without_rows_until_it_is_skipped() {
     assert!(!text.contains("is dropped"), "{text}");
 
     let log = output(&mut pipeline, &mapping(""), "run --until-end").await;
-    assert!(warnings.iter().all(|warning| log.contains(warning)), "{log}");
+    assert!(warnings[..2].iter().all(|warning| log.contains(warning)), "{log}");
     assert_eq!(pipeline.schema.count("oncesink_dead_letters").await, 0);
 }
 
@@ -134,6 +134,7 @@ async fn the_siblings_of_a_nested_path_follow_the_policy() {
         (error.as_str(), "", Some(BAD)),
         ("", &error, Some(BAD)),
         (&error, &ignore, Some(BAD)),
+        (&error, "when.'value.cart'.exists = true", Some(BAD)),
         ("", "", Some(WARNING)),
         (&column, &column, Some(WARNING)),
         (&ignore, &error, None),
@@ -142,7 +143,7 @@ async fn the_siblings_of_a_nested_path_follow_the_policy() {
         (&format!("{error}, columns.rest = 'value.cart.coupon'"), &error, None),
         ("columns.rest = 'value'", &error, None),
     ] {
-        let text = output(&mut pipeline, &parent_and_child(parent, child), "preview").await;
+        let text = output(&mut pipeline, &parent_and_child(parent, child), "check").await;
         let found = Vec::from_iter([BAD, WARNING].into_iter().filter(|message| text.contains(message)));
         assert_eq!(found, Vec::from_iter(expected), "{parent}; {child}: {text}");
     }

@@ -85,7 +85,9 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
             return Vec::new();
         }
 
-        let mut read = self.read_outside_rows();
+        // A condition on an object around the rows only tests whether it exists.
+        let rows = || mappings().filter_map(|mapping| mapping.section.rows.as_ref());
+        let mut read = self.read_outside_rows(|tested| !rows().any(|path| path.starts_with(tested)));
         for parent in mappings().filter(|mapping| mapping.is_parent()) {
             for (name, _) in &members {
                 let Some(slot) = parent.slot_for(name) else { continue };

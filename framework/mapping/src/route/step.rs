@@ -298,18 +298,21 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     pub(crate) fn outer_projection(&self) -> Option<Projection> {
         let takes_all =
             |(_, mapping): (usize, &Mapping<T>)| mapping.is_parent() || mapping.stores_whole_value();
-        (!self.mappings().any(takes_all)).then(|| self.read_outside_rows())
+        (!self.mappings().any(takes_all)).then(|| self.read_outside_rows(|_| true))
     }
 
-    /// Returns what the conditions, and the mappings whose rows are nested, read of the value.
-    pub(super) fn read_outside_rows(&self) -> Projection {
+    /// Returns what the conditions, and the mappings whose rows are nested, read of the value. `counts` says
+    /// whether a condition with this path reads all that is below it.
+    pub(super) fn read_outside_rows(&self, counts: impl Fn(&[String]) -> bool) -> Projection {
         let mut outer = Projection::default();
         for (_, mapping) in self.mappings() {
             outer.merge(&mapping.outer_projection);
             self.outer_keys(mapping).for_each(|name| outer.add(&[name.to_owned()]));
         }
         for place in self.topic.conditions() {
-            if let FieldPath::Record(Path::Value(names)) = place {
+            if let FieldPath::Record(Path::Value(names)) = place
+                && counts(names)
+            {
                 outer.add(names);
             }
         }

@@ -21,10 +21,10 @@ async fn records_without_rows_are_reported_until_they_are_skipped() {
         "is null in a sampled record, so the whole record is dropped, with its data in clicks",
         r#"when."value.visits" = { exists = true } and a final operation with command = "skip""#,
     ];
-    for command in ["check", "run --until-end"] {
-        let text = pipeline.expect(command, true, &warnings).await;
-        assert!(!text.contains("is empty in"), "{text}");
-    }
+    let text = pipeline.expect("check", true, &warnings).await;
+    assert!(!text.contains("is empty in"), "{text}");
+
+    pipeline.expect("run --until-end", true, &warnings[..2]).await;
     assert_eq!(pipeline.views("home"), 1);
 
     pipeline.operation = "key = 'views:${row.page}'\nrows = 'value.visits'\n\
