@@ -1,0 +1,1 @@
+CREATE TABLE readings (id bigint PRIMARY KEY, taken timestamp NULL, sent datetime(3));
