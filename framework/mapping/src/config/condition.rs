@@ -12,8 +12,9 @@ use serde_json::{Map, Value};
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
+use crate::decode::schema::Encoding;
 use crate::dialect::capability::Class;
-use crate::value::{self, Decimal};
+use crate::value::{self, ColumnReadOptions, Decimal, ValueInterpretation};
 
 /// The name of each numeric bound, and the results of a comparison with it that meet it.
 const BOUNDS: [(&str, &[Ordering]); 4] = [
@@ -111,13 +112,11 @@ impl Condition {
     pub(super) fn is_met_by(&self, found: Option<&FoundField<'_>>, is_debezium: bool) -> Option<bool> {
         let Some(found) = found else { return Some(matches!(self, Self::Exists(false))) };
         Some(match self {
-            Self::OneOf(values) => {
-                found.text().is_some_and(|text| values.iter().any(|value| value.is(&text)))
-            }
+            Self::OneOf(values) => found.has_text(|text| values.iter().any(|value| value.is(text))),
             Self::Exists(exists) => *exists,
-            Self::Matches(pattern) => found.text().is_some_and(|text| pattern.is_match(&text)),
+            Self::Matches(pattern) => found.has_text(|text| pattern.is_match(text)),
             Self::Bound(bound, results) => {
-                let number = found.number(is_debezium)?;
+                let number = found.number(is_debezium).or_else(|| found.decoded_text())?;
                 results.contains(&Decimal::parse(&number)?.compare(&Decimal::parse(bound)?))
             }
         })
@@ -154,6 +153,25 @@ impl<'b> FoundField<'b> {
                 b'{' | b'[' => None,
                 _ => Some(node.raw.into()),
             },
+        }
+    }
+
+    /// Returns whether the text passes a test, either as the record has it or after it has been decoded.
+    fn has_text(&self, passes: impl Fn(&str) -> bool) -> bool {
+        self.text().is_some_and(|text| passes(&text)) || self.decoded_text().is_some_and(|text| passes(&text))
+    }
+
+    /// Returns the digits of a declared decimal, or the text of declared bytes that are UTF-8.
+    fn decoded_text(&self) -> Option<Cow<'_, str>> {
+        let Self::Json(node) = self else { return None };
+
+        match node.schema?.encoding {
+            Encoding::Decimal(_) | Encoding::VariableDecimal => self.number(false),
+            Encoding::Bytes => {
+                let base64 = ColumnReadOptions { reading: Some(ValueInterpretation::Base64), zone: None };
+                String::from_utf8(value::bytes(node.raw, &base64).ok()?).ok().map(Cow::Owned)
+            }
+            _ => None,
         }
     }
 
