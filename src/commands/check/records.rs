@@ -14,6 +14,7 @@ use crate::commands::shared::cluster;
 use crate::commands::shared::sample::{self, SAMPLED, TopicSample};
 use crate::exit::CliError;
 use crate::output::counted;
+use crate::registry::TopicPreview;
 
 /// Which records of each partition a sample has.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -124,6 +125,11 @@ pub(super) async fn mapping(
     find_rare_paths(context, sink, topic, &mut previewed.account.places).await;
     let outlook = previewed.outlook?;
 
+    let newest = preview_newest(context, sink, topic, sample).await;
+    if let Some(Ok(newest)) = &newest {
+        add_new_warnings(&mut previewed.account, &newest.account);
+    }
+
     let schemas = Vec::from_iter(schemas_used(sink, &records));
     let subject = format!("{topic} -> {}", previewed.target);
     let bad: Vec<&BadRecord> =
@@ -159,7 +165,7 @@ pub(super) async fn mapping(
         }
     };
     let stops = describe_stop(context, sink, topic, sample, &previewed.becomes).await;
-    let at_the_end = describe_newest_bad_records(context, sink, topic, sample, bad.first().copied()).await;
+    let at_the_end = newest.and_then(|newest| describe_newest_bad_records(newest, bad.first().copied()));
 
     let fit = MappingFit::of(sink, sample, &previewed.account, &previewed.becomes, stops.is_some());
     let is_doubtful =
@@ -339,19 +345,36 @@ fn describe_cause(bad: &BadRecord) -> String {
     format!("{}@{}: {}", bad.place, bad.offset, without_advice(&bad.message))
 }
 
-/// Describes the bad records among the newest ones. They show that a producer has changed what it writes.
-/// The cause of the record that is already `reported` is not repeated.
-async fn describe_newest_bad_records(
+/// Previews the newest records, unless they are the next ones. They show that a producer has changed what it
+/// writes.
+async fn preview_newest(
     context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
     sample: &TopicSample,
+) -> Option<Result<TopicPreview, SinkError>> {
+    let newest = Some(sample.newest(SAMPLED)).filter(|newest| sample.has_waiting() && !newest.is_empty())?;
+    Some(sample::previewed(context, sink, topic, newest).await.map(|(_, previewed)| previewed))
+}
+
+/// Adds the warnings that a single one of the newest records proves, and that the next records lack.
+fn add_new_warnings(next: &mut Account, newest: &Account) {
+    for warning in &newest.envelope_warnings {
+        if next.envelope_warnings.iter().all(|(name, _)| *name != warning.0) {
+            next.envelope_warnings.push(warning.clone());
+        }
+    }
+}
+
+/// Describes the bad records among the newest ones. The cause of the record that is already `reported` is not
+/// repeated.
+fn describe_newest_bad_records(
+    newest: Result<TopicPreview, SinkError>,
     reported: Option<&BadRecord>,
 ) -> Option<String> {
-    let newest = Some(sample.newest(SAMPLED)).filter(|newest| sample.has_waiting() && !newest.is_empty())?;
-    let count = newest.len();
-    match sample::previewed(context, sink, topic, newest).await {
-        Ok((_, previewed)) => {
+    match newest {
+        Ok(previewed) => {
+            let count = previewed.becomes.len();
             let bad: Vec<BadRecord> = previewed.becomes.into_iter().filter_map(Result::err).collect();
             let is_new = |bad: &&BadRecord| {
                 reported.is_none_or(|known| (known.reason, &known.column) != (bad.reason, &bad.column))

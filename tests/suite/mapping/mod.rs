@@ -16,6 +16,7 @@ mod ordinary_tables;
 mod partial_upserts;
 mod partitioned_tables;
 pub(crate) mod payloads;
+mod producer_changes;
 pub(crate) mod random;
 mod registry;
 mod replica;

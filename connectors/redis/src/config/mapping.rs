@@ -57,7 +57,7 @@ impl ValueList {
             Value::Number(_) | Value::Bool(_) => Map::from_iter([("constant".to_owned(), source.clone())]),
             _ => Map::from_iter([("from".to_owned(), source.clone())]),
         };
-        const KNOWN: [&str; 5] = ["from", "as", "constant", "join", "optional"];
+        const KNOWN: [&str; 6] = ["from", "as", "constant", "join", "coalesce", "optional"];
         if let Some(unknown) = options.keys().find(|option| !KNOWN.contains(&option.as_str())) {
             return Err(format!("{name}: unknown option {unknown:?}; expected one of: {}", KNOWN.join(", ")));
         }

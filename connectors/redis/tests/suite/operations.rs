@@ -62,6 +62,19 @@ async fn values_keep_every_digit_and_byte() {
 }
 
 #[tokio::test]
+async fn coalesce_takes_the_first_field_that_is_not_null() {
+    let email = "{ from = ['value.email', 'value.mail'], coalesce = true }";
+    let fixture = Fixture::new(&format!(
+        "[{{ command = 'hset', key = 'user:${{value.id}}', fields.email = {email} }}]"
+    ));
+
+    fixture.write(&[r#"{"id":1,"email":null,"mail":"old"}"#, r#"{"id":2,"mail":"old"}"#]).await;
+    fixture.write(&[r#"{"id":2,"email":null,"mail":null}"#]).await;
+    assert_eq!(fixture.read("HGET user:1 email"), "old");
+    assert_eq!(fixture.keys(), ["user:1"]);
+}
+
+#[tokio::test]
 async fn a_number_is_exact_or_its_record_is_bad() {
     let records =
         |numbers: &[&str]| Vec::from_iter(numbers.iter().map(|n| format!(r#"{{"k":"a","n":{n}}}"#)));

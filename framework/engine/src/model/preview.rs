@@ -33,7 +33,7 @@ pub struct Account {
     pub has_ambiguous_columns: bool,
     /// The columns whose sampled values are probably misread, each with a warning that gives the fix.
     pub misread: Vec<(String, String)>,
-    /// Named warnings about whether Kafka Connect envelopes are unwrapped. A single record proves them.
+    /// Named warnings that need only a single record, such as those about Kafka Connect envelopes.
     #[doc(hidden)]
     pub envelope_warnings: Vec<(String, String)>,
     /// Warnings that apply only if the sink continues the tables of another program.

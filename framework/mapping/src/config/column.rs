@@ -22,6 +22,9 @@ pub(crate) struct ColumnOptions {
     pub(crate) from: Vec<FieldPath>,
     /// The separator with which all of `from` are joined into one text.
     pub(crate) join: Option<String>,
+    /// Whether a null in `from` gives way to a later field path. If this is not set, it does not, but a null
+    /// that hides a value causes a warning.
+    pub(crate) coalesce: Option<bool>,
     /// The JSON value to write for every record.
     pub(crate) constant: Option<String>,
     pub(crate) reading: Option<ValueInterpretation>,
@@ -163,6 +166,7 @@ enum ColumnOptionName {
     As,
     Constant,
     Join,
+    Coalesce,
     Add,
     Optional,
     Sql,
@@ -224,6 +228,7 @@ impl<'de> Visitor<'de> for ColumnVisitor {
                     keys.constant = Some(map.next_value::<serde_json::Value>()?.to_string())
                 }
                 ColumnOptionName::Join => keys.join = Some(map.next_value()?),
+                ColumnOptionName::Coalesce => keys.coalesce = Some(map.next_value()?),
                 ColumnOptionName::Add => keys.add = map.next_value()?,
                 ColumnOptionName::Optional => keys.optional = map.next_value()?,
                 ColumnOptionName::Round => keys.round = Some(map.next_value()?),
@@ -259,6 +264,8 @@ fn conflict(keys: &ColumnOptions) -> Option<&'static str> {
         Some("from and constant cannot be used together")
     } else if keys.join.is_some() && keys.from.len() < 2 {
         Some("join needs a list of at least two field paths in from")
+    } else if keys.coalesce.is_some() && (keys.from.len() < 2 || keys.join.is_some()) {
+        Some("coalesce needs a list of at least two field paths in from, and cannot be used with join")
     } else if keys.join.is_some() && has_as {
         Some("join and as cannot be used together")
     } else if keys.labels.is_empty() && keys.conversion == Some(ValueConversion::Enum) {

@@ -11,6 +11,7 @@
 mod binlog;
 mod csv;
 mod debezium;
+pub(crate) mod declared_unit;
 mod document;
 mod effects;
 mod handover;

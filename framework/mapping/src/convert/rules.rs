@@ -177,7 +177,10 @@ impl ColumnConverter {
             (Some(ValueConversion::Binary { .. }), encoding) => self.binary(value, encoding, arena),
             (Some(ValueConversion::Enum), _) => self.enum_label(arena.json(value), arena),
             (Some(ValueConversion::Set), _) => self.set_members(arena.json(value), arena),
-            _ if self.form.reading.is_some() => Ok(unchanged(value, arena)),
+            _ if self.form.reading.is_some() => match self.unit_conflict(schema) {
+                Some(conflict) => conflict.convert(value, arena),
+                None => Ok(unchanged(value, arena)),
+            },
 
             // With time.precision.mode=connect, Debezium writes a local timestamp as if it were in UTC.
             (_, Encoding::Instant(unit)) if is_debezium => {

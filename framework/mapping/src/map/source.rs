@@ -48,8 +48,11 @@ pub(crate) enum ColumnSource {
     Constant(String),
     /// Whether or when the row was deleted, for a soft delete.
     DeleteMark,
-    /// The first of these sources that the record has.
-    First(Vec<ColumnSource>),
+    /// The first of these sources that the record has. With `coalesce = true`, it is the first that is not null.
+    First {
+        sources: Vec<ColumnSource>,
+        coalesce: Option<bool>,
+    },
     /// All of these sources joined into one text, with this separator.
     Joined(Vec<ColumnSource>, String),
 }
@@ -58,7 +61,7 @@ impl ColumnSource {
     /// Returns the sources that this one combines, or else this one alone.
     pub(crate) fn each(&self) -> &[Self] {
         match self {
-            Self::First(sources) | Self::Joined(sources, _) => sources,
+            Self::First { sources, .. } | Self::Joined(sources, _) => sources,
             one => std::slice::from_ref(one),
         }
     }
@@ -389,7 +392,9 @@ impl<T: Table> Mapping<T> {
             (places, Some(separator)) => {
                 ColumnSource::Joined(places.iter().map(source).collect(), separator.clone())
             }
-            (places, None) => ColumnSource::First(places.iter().map(source).collect()),
+            (places, None) => {
+                ColumnSource::First { sources: places.iter().map(source).collect(), coalesce: keys.coalesce }
+            }
         }
     }
 

@@ -148,7 +148,7 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
 /// - The option `newer` uses a log position, but the events do not say whether they are from a snapshot.
 /// - Neither the source nor the target applies a cascading foreign key.
 /// - An entry of `exclude` is misspelled.
-/// - A time is shifted or merged with another, or a label has moved.
+/// - A time is shifted or merged with another, a label has moved, or a null hides a value.
 fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
     ambiguous::columns(mapping).next().is_some()
         || mapping.has_source_version()

@@ -280,6 +280,13 @@ fn check_reading(
             .then(|| is_hex(raw).then_some(AlternativeReading::Hex));
     }
 
+    // Advice for another unit in `as` would break the records that declare none.
+    let conflict = converter.unit_conflict(schema);
+    if conflict.is_some_and(|conflict| conflict.follows_schema || conflict.compare_plausibility(raw).is_gt())
+    {
+        return None;
+    }
+
     // A time can have a fraction, or be written as a string.
     let whole = if converter.is_moment() { raw.trim_matches('"').split('.').next()? } else { raw };
     let count = whole.parse::<i64>().ok().filter(|count| *count != 0)?;

@@ -6,8 +6,9 @@ use std::collections::BTreeSet;
 
 use oncesink_engine::Record;
 
+use super::declared_units::{self, UnitVotes};
 use super::merged_keys::{self, SampledKeys};
-use super::{labels, zones};
+use super::{hidden_values, labels, zones};
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
 use crate::map::messages::NamedWarning;
@@ -19,6 +20,8 @@ use crate::table::column::Table;
 /// microseconds is too common for that, and is left to the samples of the running sink.
 pub(super) fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
     labels::columns(mapping).next().is_some()
+        || declared_units::columns(mapping).next().is_some()
+        || hidden_values::columns(mapping).next().is_some()
         || zones::columns(mapping).next().is_some()
         || merged_keys::columns(mapping).any(|column| mapping.converters[column].detail.digits < 6)
 }
@@ -35,21 +38,26 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
     let arena = RecordArena::default();
     let mut reader = RecordReader::new(topic, &arena);
     let mut keys = SampledKeys::default();
+    let mut units = UnitVotes::default();
     let mut findings = BTreeSet::new();
 
     for record in records {
         // Errors are ignored here, because a bad record is reported when it is written.
         let _ = reader.read(record, |step, row| {
             let found = zones::findings(step, row).chain(labels::findings(step)).chain(keys.add(step, row));
+            let found = found.chain(hidden_values::findings(step, &arena));
             findings.extend(found.map(|(column, text)| (step.section, column, text)));
+
+            units.add(step, &arena);
             Ok(())
         });
     }
 
-    let warning = |(section, column, text): (usize, usize, &str)| {
+    let warning = |(section, column, text): (usize, usize, String)| {
         let table = &topic.sections[section].mapping()?.table;
         let text = format!("column {}.{}: {text}", table.display(), table.columns()[column].name);
         Some(NamedWarning { name: text.clone(), text })
     };
-    findings.into_iter().filter_map(warning).collect()
+    let findings = findings.into_iter().map(|(section, column, text)| (section, column, text.to_owned()));
+    findings.chain(units.findings()).filter_map(warning).collect()
 }

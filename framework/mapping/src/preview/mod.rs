@@ -2,10 +2,12 @@
 
 pub(crate) mod account;
 pub(crate) mod ambiguous;
+mod declared_units;
 mod dropped;
 mod envelopes;
 mod evident;
 mod excluded;
+mod hidden_values;
 mod incomplete;
 mod labels;
 mod merged_keys;

@@ -124,7 +124,9 @@ impl<'b> RowBuilder<'b> {
                 Some(convert_metadata(FieldValue::without_schema(json::parse_value(arena.keep(raw)))))
             }
             ColumnSource::DeleteMark => Some(self.delete_mark_cell(step, column)?),
-            ColumnSource::First(sources) => self.first_found_cell(step, column, sources)?,
+            ColumnSource::First { sources, coalesce } => {
+                self.first_found_cell(step, column, sources, *coalesce == Some(true))?
+            }
             ColumnSource::Joined(parts, separator) => self.joined_cell(step, column, parts, separator)?,
         })
     }
@@ -316,30 +318,37 @@ impl<'b> RowBuilder<'b> {
         }
     }
 
-    /// Returns the value of the first source that the record has.
+    /// Returns the value of the first source that the record has. With `skips_nulls`, a null counts only if no
+    /// later source has a value.
     fn first_found_cell<T: Table>(
         &mut self,
         step: &RowStep<'_, 'b, T>,
         column: usize,
         sources: &[ColumnSource],
+        skips_nulls: bool,
     ) -> FoundValue<'b> {
         // The flag is cleared so that the loop sees only the placeholders of this column.
         let was_partial = std::mem::take(&mut self.is_partial);
         let mut found = None;
         for (path_index, source) in sources.iter().enumerate() {
             let mut lookups = self.cached_lookups.iter();
-            found = match lookups.find(|lookup| lookup.column == column && lookup.path_index == path_index) {
-                Some(lookup) => lookup.value,
-                None => {
-                    let found = self.find_cell(step, column, source)?;
-                    if step.element.is_some() && !source.is_in_row() {
-                        self.cached_lookups.push(CachedLookup { column, path_index, value: found });
+            let value =
+                match lookups.find(|lookup| lookup.column == column && lookup.path_index == path_index) {
+                    Some(lookup) => lookup.value,
+                    None => {
+                        let found = self.find_cell(step, column, source)?;
+                        if step.element.is_some() && !source.is_in_row() {
+                            self.cached_lookups.push(CachedLookup { column, path_index, value: found });
+                        }
+                        found
                     }
-                    found
-                }
-            };
-            // A value that the source has left out still exists, so no later source may replace it.
-            if found.is_some() || self.is_partial {
+                };
+
+            if skips_nulls && matches!(value, Some(Value::Null)) {
+                found = value;
+            } else if value.is_some() || self.is_partial {
+                // A value that the source has left out still exists, so no other source may replace it.
+                found = value;
                 break;
             }
         }
