@@ -75,6 +75,28 @@ async fn topic_recreated_while_running_stops_until_reset() {
     shut_down(process).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn the_logged_reset_leaves_no_partition_stopped_if_the_new_topic_has_fewer() {
+    let mut pipeline = TestPipeline::new("recreated_smaller", 3).await;
+    pipeline.produce(3).await;
+    let process = pipeline.run();
+    pipeline.wait_for_all_rows().await;
+
+    recreate_topic(&pipeline, 1000..1002).await;
+    let line = wait_for_log(&process, &["deleted and created again", "oncesink reset"]).await;
+    let (_, reset) = line.text.split_once("run: oncesink ").expect("a command");
+    let (reset, _) = reset.split_once(" --reason").expect("a reason");
+    let status = pipeline.cli("status").await.out;
+    assert!(status.contains(reset), "{reset}\n{status}");
+
+    pipeline.cli(&format!("{reset} --reason recreated")).await.assert_success();
+    wait_for_offset(&pipeline, &pipeline.topic, 0, 2).await;
+    assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, [0, 1, 2, 1000, 1001]);
+    eventually_within(TIMEOUT, async || pipeline.cli("status --check").await.code, |code| *code == 0).await;
+    shut_down(process).await;
+}
+
 /// A refused claim forgets the stored offset, and here it usually precedes the check of the topic ids.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]

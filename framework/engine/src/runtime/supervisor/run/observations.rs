@@ -6,6 +6,7 @@ use crate::clients::kafka::watchdog::{Activity, Overdue};
 use crate::clients::kafka::{PartitionBounds, TopicFacts, TopicState};
 use crate::runtime::supervisor::foreign_members::GroupFindings;
 use crate::runtime::supervisor::new_topics::NewTopic;
+use crate::runtime::supervisor::state::OffsetFault;
 use crate::runtime::supervisor::watch::KnownRow;
 use crate::util::partition_log::log_partition;
 
@@ -88,7 +89,8 @@ impl<S: Store> Supervisor<S> {
         let places = self.partitions.iter().map(|(place, _)| place);
         let places: Vec<TopicPartition> = places.filter(|place| place.topic == *topic).cloned().collect();
         for place in places {
-            self.step(PartitionEvent::Halt { place, halt: PartitionHalt::stopped(reason.to_owned()) });
+            let halt = PartitionHalt::with_fault(OffsetFault::Recreated, reason);
+            self.step(PartitionEvent::Halt { place, halt });
         }
     }
 

@@ -79,8 +79,10 @@ pub(crate) struct PartitionHalt {
 /// Why a partition has no stored offset to continue from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum OffsetFault {
-    /// The offset does not fit the log, for example because the topic was recreated.
+    /// The offset does not fit the log, for example because the log was truncated.
     Invalid,
+    /// The offset belongs to a deleted topic of the same name.
+    Recreated,
     /// Kafka has deleted the record at the offset.
     Expired,
     /// The partition has no offset row.
@@ -208,6 +210,8 @@ impl PartitionHalt {
 
         let (purpose, options) = match self.fault {
             OffsetFault::Invalid => (needed.purpose(), &*options),
+            // The new topic may lack this partition, whose stop only a reset of the whole topic ends.
+            OffsetFault::Recreated => return self.after_refusal(sink, &place.topic),
             OffsetFault::Expired => (SKIP_EXPIRED, &*options),
             // Without a stored offset, only the rows in the table show how far it was read.
             OffsetFault::NoRow => ("To continue after the last record that was written", "--to OFFSET"),
@@ -425,6 +429,7 @@ mod tests {
         for (halt, expected) in [
             (PartitionHalt::stopped("created again"), "To start over, which repeats any records"),
             (PartitionHalt::stopped("created again"), "reset s t/0 --to earliest --reason"),
+            (PartitionHalt::with_fault(OffsetFault::Recreated, ""), "reset s t --to earliest --reason"),
             (
                 PartitionHalt::with_fault(OffsetFault::Expired, ""),
                 "the deleted ones, run: oncesink reset s t/0 --to earliest",
