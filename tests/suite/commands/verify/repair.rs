@@ -46,6 +46,18 @@ async fn no_cascade_or_constraint_spoils_other_rows<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn in_mode_replace_an_added_row_is_deleted_only_if_a_record_has_its_key() {
+    let lines = "table = { table = 't', mode = 'replace', rows = 'value.lines', key = ['id'] }";
+    let pipeline =
+        pipeline::<Sqlite>(1, "CREATE TABLE t (id integer, n integer, PRIMARY KEY (id, n))", lines).await;
+    load(&pipeline, [Record::to(0).key("1").value(r#"{"lines":[{"n":1}]}"#)]).await;
+    pipeline.schema.execute("INSERT INTO t VALUES (1, 2), (9, 1)").await;
+
+    pipeline.cli("verify --repair --yes").await.assert_failure(1, "repaired 1 row");
+    assert_eq!(pairs(&pipeline).await, ["1=1", "9=1"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_terminal_is_asked_for_the_confirmation() {
     let pipeline = pipeline::<Sqlite>(1, KEYED, UPSERT).await;
     load(&pipeline, [numbered(0, 1, 1)]).await;
