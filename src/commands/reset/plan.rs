@@ -15,7 +15,7 @@ use oncesink::store::operator_rules::{CommandError, ResetRequest};
 
 use super::other_log::{StoredOffsets, warn_about_originals};
 use super::place::{PlannedReset, policy};
-use super::prompt::DeletionPrompt;
+use super::prompt::{DeletionPrompt, warn};
 use super::refusals::{holds_rows, refuse_collisions, refuse_duplicates, refuse_other_cluster};
 use super::report::ResetReport;
 use super::rows::{self, PlannedDeletion};
@@ -232,7 +232,14 @@ impl<'c> ResetPlan<'c> {
         // The sink commits faster than it can be asked, and none of those commits has left rows that it
         // reports.
         guards.allow_any_offset();
-        self.move_offsets(planned, &guards).await
+        let outcome = self.move_offsets(planned, &guards).await?;
+
+        warn(&format!(
+            "{}: the sink kept committing during this reset, so rows that it wrote after the last check of its \
+             target can be doubled. Look for such rows, and stop or pause the sink before the next reset",
+            planned.place
+        ));
+        Ok(outcome)
     }
 
     /// Resets the offsets of a place, and leaves its rows alone.

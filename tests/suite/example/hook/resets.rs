@@ -55,8 +55,40 @@ async fn an_overtaken_reload_is_refused_if_the_sink_reports_rows() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_overtaken_reload_succeeds_if_the_sink_reports_no_rows() {
     let mut fixture = HookPipeline::new("hook_repeated", 10, HIDES_ROWS).await;
-    let shown = overtaken_reload(&mut fixture).await.assert_success();
+    let output = overtaken_reload(&mut fixture).await;
+    assert!(!output.err.contains("doubled"), "{}", output.err);
+
+    let shown = output.assert_success();
     assert_eq!(shown.matches("from offset 6 to 0").count(), 2, "{shown}");
+    assert_eq!(fixture.stored().await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reset_that_is_overtaken_after_every_check_warns_about_doubled_rows() {
+    let mut fixture = HookPipeline::new("hook_outrun", 10, HIDES_ROWS).await;
+    fixture.until_end().await.assert_success();
+
+    let proxy = Proxy::start(&fixture.pipeline.url);
+    let check = Point::RollbackOf("SELECT EXISTS (SELECT FROM bookings)".to_owned());
+    proxy.arm_times(u32::MAX, check, Action::HoldAlive);
+    fixture.pipeline.url = proxy.url().to_owned();
+    let arguments = ["reset", &fixture.pipeline.topic, "--to", "earliest", "--reason", "reload"];
+    let reset = fixture.launch().args(arguments).start();
+
+    let overtake_every_check = async {
+        let mut trips = 0;
+        loop {
+            trips = proxy.wait_for(|seen| seen.trips > trips && seen.held > 0).await.trips;
+            fixture.pipeline.schema.execute("UPDATE kafka_offsets SET last_offset = last_offset + 1").await;
+            proxy.release();
+        }
+    };
+    let code = tokio::select! {
+        code = reset.wait_exit(TIMEOUT) => code,
+        () = overtake_every_check => unreachable!(),
+    };
+
+    command_output((code, reset.lines())).assert_failure(0, "can be doubled");
     assert_eq!(fixture.stored().await, 0);
 }
 
