@@ -24,6 +24,7 @@ use super::envelopes::EnvelopeChoice;
 use super::step::{RecordResult, RoutedValue, RowAction, RowStep};
 use crate::config::{FieldPath, FilterInput, RecordFilter};
 use crate::decode::arena::RecordArena;
+use crate::decode::change_tools::change_tool;
 use crate::decode::csv::CsvFormat;
 use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, DocumentDecoder, JsonNode};
@@ -242,10 +243,15 @@ impl<T: Table> TopicRoutes<T> {
 
         let field_paths = self.sections.iter().flat_map(|section| section.when().field_paths());
         let field_paths: BTreeSet<String> = field_paths.map(ToString::to_string).collect();
+        let otherwise = match value.and_then(|value| change_tool(value.node().raw)) {
+            Some("Canal") => {
+                "Skipping an event of Canal can hide a change, so see docs/guides/other-change-events.md#canal"
+            }
+            _ => "If no other records are needed, a final mapping with mode = \"skip\" drops them all",
+        };
         let message = format!(
             "it matches the when condition of no table mapping (they test {}). Correct the condition, or \
-             add a mapping. If no other records are needed, a final mapping with mode = \"skip\" drops them \
-             all",
+             add a mapping. {otherwise}",
             names::list(field_paths.iter().map(String::as_str))
         );
         Err(Box::new(RecordError::unknown_record(message).into_bad_record(record)))

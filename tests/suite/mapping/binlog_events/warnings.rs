@@ -79,7 +79,13 @@ async fn canals_change_without_data_stops_and_another_table_is_skipped() {
     for kind in ["INSERT", "UPDATE", "DELETE"] {
         let events = [statement("sessions", kind), statement("boats", kind)];
         let pipeline = pipeline_with::<Schema>("id integer PRIMARY KEY", &events).await;
-        run(&pipeline, &Canal.recipe(""), "run --until-end").await.assert_failure(4, "/0@1");
+        let output = run(&pipeline, &Canal.recipe(""), "run --until-end").await;
+        assert!(
+            output.err.contains("can hide a change") && !output.err.contains("drops them all"),
+            "{}",
+            output.err
+        );
+        output.assert_failure(4, "/0@1");
     }
 }
 
