@@ -76,14 +76,15 @@ fn without_rows<T: Table>(topic: &TopicRoutes<T>, step: &RowStep<'_, '_, T>) -> 
     let (table, path) = (mapping.table.display(), toml_string(&path.to_string()));
     let condition = format!("when.{path} = {{ exists = true }}");
     let skip = if is_redis { "operation with command = \"skip\"" } else { "mapping with mode = \"skip\"" };
+    let own = if is_redis { "operation" } else { "mapping" };
     let cost = if mapping.replaces() { ". A null then no longer deletes the rows" } else { "" };
     let advice = match change_tool(input.value?.node().raw) {
         Some("Canal") => {
             "Such an event of Canal can hide a change. See docs/guides/other-change-events.md".to_owned()
         }
         _ => format!(
-            "If you need this data, map it. If such records are unwanted, add {condition} and a final {skip}, \
-             which drop them without a warning{cost}"
+            "If you need this data, give it its own {own}. If such records are unwanted, add {condition} and a \
+             final {skip}, which drop them without a warning{cost}"
         ),
     };
     Some(NamedWarning {
@@ -94,7 +95,7 @@ fn without_rows<T: Table>(topic: &TopicRoutes<T>, step: &RowStep<'_, '_, T>) -> 
 
 /// Returns the warning for the unread parts of an object that the parent of a step leaves to other mappings.
 fn beside_nested_path<T: Table>(step: &RowStep<'_, '_, T>) -> Option<NamedWarning> {
-    if step.input.deciding_mapping().is_some() {
+    if step.input.deciding_mapping().is_some_and(|mapping| mapping.unknown == UnknownFieldPolicy::Ignore) {
         return None;
     }
 

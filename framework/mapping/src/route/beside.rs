@@ -160,14 +160,21 @@ impl<T: Table> RowStep<'_, '_, T> {
 
     fn reject_data_beside_rows(&self) -> RecordResult {
         let (input, mapping) = (self.input, self.mapping);
-        let unmapped = input.data_beside_rows();
+        let mappings = || input.mappings().map(|(_, mapping)| mapping);
+        let has_parent = mappings().any(Mapping::is_parent);
+
+        // A parent decides about all other objects, even if only the columns of a child read them.
+        let mut unmapped = input.data_beside_rows();
+        if has_parent && !mapping.is_parent() {
+            let around_rows = || mappings().filter_map(|mapping| mapping.section.rows.as_ref()?.first());
+            unmapped.retain(|(name, _)| around_rows().any(|object| object == name));
+        }
         if unmapped.is_empty() || !input.deciding_mapping().is_some_and(|other| std::ptr::eq(other, mapping))
         {
             return Ok(());
         }
 
         // A column for the whole value maps every field. If all paths are missing, the router has an error.
-        let mappings = || input.mappings().map(|(_, mapping)| mapping);
         if mappings().any(Mapping::stores_whole_value)
             || mappings().all(|mapping| !mapping.is_parent() && input.rows_of(mapping).is_none())
         {
@@ -175,11 +182,19 @@ impl<T: Table> RowStep<'_, '_, T> {
         }
 
         let fields = Vec::from_iter(projection::paths(&unmapped).iter().map(|path| names::field(path)));
-        let message = format!(
-            "no column is mapped to {}, which the option rows leaves out (map this data; if it is not needed, \
-             unknown_fields = \"ignore\" drops all fields without a column, and every record without rows)",
-            names::list(fields.iter().map(String::as_str))
-        );
+        let fields = names::list(fields.iter().map(String::as_str));
+        let message = if has_parent {
+            format!(
+                "no column is mapped to {fields}, which the option rows leaves out (map it in columns; if it is \
+                 not needed, name the whole object in exclude, which drops all its unmapped fields)"
+            )
+        } else {
+            format!(
+                "the record has no rows, and no column is mapped to {fields} (give this data its own mapping; \
+                 if it is not needed, test it in when, or set unknown_fields = \"ignore\", which drops all \
+                 fields without a column and every record without rows)"
+            )
+        };
         Err(Box::new(mapping.unknown_field_error(input.record, &unmapped, message)))
     }
 }
