@@ -3,13 +3,13 @@
 //! A label that the source lacks is no evidence, because it may be a translation.
 
 use super::notations::source_type;
-use crate::dialect::mysql::MYSQL;
+use crate::dialect::SqlDialect;
 use crate::map::mapping::Mapping;
 use crate::route::step::RowStep;
 use crate::table::column::Table;
 
-const MOVED: &str = "an entry of labels has another position in the mysqlType of a sampled event, so wrong labels \
-    are stored. Once the events from before the source's change are written, set labels to the new order. The \
+const MOVED: &str = "an entry of labels has another position in the mysqlType of a sampled event, so such events \
+    get wrong labels. Once the events from before the source's change are written, set labels to the new order. The \
     stored rows keep their values until you repair them";
 
 /// Returns the columns that have the option `labels`.
@@ -21,14 +21,16 @@ pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = us
 pub(super) fn findings<T: Table>(step: &RowStep<'_, '_, T>) -> impl Iterator<Item = (usize, &'static str)> {
     columns(step.mapping).filter(move |_| step.is_first_row()).filter_map(move |column| {
         let definition = source_type(step, column)?;
-        has_moved_label(&step.mapping.converters[column].labels, &definition).then_some((column, MOVED))
+        let labels = &step.mapping.converters[column].labels;
+        has_moved_label(labels, &definition, step.mapping.table.dialect()?).then_some((column, MOVED))
     })
 }
 
-/// Returns whether a definition in lower case, such as `enum('a','b')`, has one of the labels elsewhere.
-fn has_moved_label(labels: &[String], definition: &str) -> bool {
+/// Returns whether a definition in lower case, such as `enum('a','b')`, has one of the labels elsewhere. Its
+/// strings are standard SQL, so any dialect can split it.
+fn has_moved_label(labels: &[String], definition: &str, dialect: &SqlDialect) -> bool {
     let members =
-        MYSQL.tokens(definition).filter_map(|token| token.text.strip_prefix('\'')?.strip_suffix('\''));
+        dialect.tokens(definition).filter_map(|token| token.text.strip_prefix('\'')?.strip_suffix('\''));
 
     members.enumerate().any(|(position, member)| {
         let member = member.replace("''", "'");

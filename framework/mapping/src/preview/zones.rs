@@ -14,10 +14,10 @@ const VERSION: &str = "newer compares instants as local times of zone, so it can
     timestamptz or MySQL's timestamp, and convert its values from that zone";
 const STATEMENT: &str = "zone turns this instant into a local time, but the sink's sessions use UTC. That is \
     right for a DATETIME, and shifts a TIMESTAMP. For a TIMESTAMP, set session_time_zone to the same zone, which \
-    also applies to defaults and triggers. Otherwise, session_time_zone = \"UTC\" ends this warning";
+    also applies to defaults and triggers. For a DATETIME, session_time_zone = \"UTC\" ends this warning";
 const EXPRESSION: &str = "zone turns this instant into a local time, but the sink's sessions use UTC, so the \
-    TIMESTAMP is shifted. Unless the expression converts it back, set session_time_zone to the same zone, which \
-    also applies to defaults and triggers";
+    TIMESTAMP is shifted. Set session_time_zone to the same zone, which also applies to defaults and triggers. If \
+    the expression corrects the shift, remove that conversion at the same time";
 
 /// Returns the columns in which an instant can cause a warning, each with that warning.
 pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (usize, &'static str)> {
