@@ -44,10 +44,7 @@ async fn a_mirroring_sink_starts_over_only_if_that_is_harmless<P: TestDatabase>(
         pipeline.sink_lines = format!("{MIRROR}\nstart = '{start}'");
         pipeline.cli("run --until-end").await.assert_failure(3, REFUSAL);
     }
-    pipeline
-        .cli("check")
-        .await
-        .assert_failure(3, "too high, and the position is at the offsets of group \"other\"");
+    pipeline.cli("check").await.assert_failure(3, "yet, the position is at the offsets of group \"other\"");
 
     pipeline.sink_lines = MIRROR.to_owned();
     pipeline.cli("check").await.assert_success();
