@@ -86,7 +86,7 @@ pub(crate) async fn hidden_triggers(tx: &mut Tx, table: &Table) -> Result<Option
 pub(super) async fn sees_triggers(tx: &mut Tx, table: &Table) -> Result<bool, sqlx::Error> {
     let rows = tx.sql().fetch_all("SHOW GRANTS").await?;
     let lines = rows.iter().map(|row| row.try_get_unchecked(0)).collect::<Result<Vec<&str>, _>>()?;
-    let has_line = |verb: &str, scope: &str| lines.iter().any(|line| names_trigger(line, verb, scope));
+    let has_line = |keyword: &str, scope: &str| lines.iter().any(|line| names_trigger(line, keyword, scope));
 
     // A partial revoke exempts one database from a global privilege, and affects no other grant.
     let database = format!("{}.*", quote::identifier(&table.schema));
@@ -95,9 +95,9 @@ pub(super) async fn sees_triggers(tx: &mut Tx, table: &Table) -> Result<bool, sq
     Ok(is_global || has_line("GRANT", &database) || has_line("GRANT", &table.sql()))
 }
 
-/// Returns whether a line of SHOW GRANTS begins with this verb, and covers the TRIGGER privilege on a scope.
-fn names_trigger(line: &str, verb: &str, scope: &str) -> bool {
-    let Some((privileges, rest)) = line.strip_prefix(verb).and_then(|rest| rest.split_once(" ON ")) else {
+/// Returns whether a line of SHOW GRANTS begins with this keyword, and covers the TRIGGER privilege on a scope.
+fn names_trigger(line: &str, keyword: &str, scope: &str) -> bool {
+    let Some((privileges, rest)) = line.strip_prefix(keyword).and_then(|rest| rest.split_once(" ON ")) else {
         return false;
     };
 

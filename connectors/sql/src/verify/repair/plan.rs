@@ -11,8 +11,8 @@
 //! 1. The comparison has found it extra, without a doubt. Doubtful rows never reach [`TablePlanner::add`].
 //! 2. A record proves it wrong in one of two ways. Either the row is a duplicate, which means that it matches
 //!    an expected row that is already paired with another stored row. Or a record deletes its key, and no
-//!    later record has written the row again. In `mode = "replace"`, every record deletes the earlier rows of its
-//!    key, so that includes a row that another program has added.
+//!    later record has written the row again. In `mode = "replace"`, every record deletes the earlier rows
+//!    of its key, so that includes a row that another program has added.
 //! 3. `--table` and `--offsets` select that record.
 //! 4. The comparison has found no restraint (see `compare::extra`). There is one if a bad or unread record
 //!    writes the deleted key again, or if the row may have a higher version than the delete. There is also
