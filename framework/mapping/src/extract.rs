@@ -95,6 +95,7 @@ impl Selection {
                 ValueKind::Number => (Class::Decimal, false),
             };
         }
+        mapping.choose_nullable_cells();
         Ok(TableRoute::Write(Box::new(mapping)))
     }
 

@@ -37,6 +37,7 @@ pub(super) fn of(table: &Table, mut rules: NewRowRules, is_replica: bool) -> Tab
     }
 
     behaviour.columns_with_default.clone_from(&rules.with_default);
+    behaviour.not_null_columns.clone_from(&rules.not_null);
     behaviour.insert_triggers = rules.insert_triggers(&MYSQL, &table.columns, &behaviour);
     behaviour
 }

@@ -70,6 +70,7 @@ pub(super) async fn read(tx: &mut Tx, table: &mut Table, mut rules: NewRowRules)
 
     rules.checks = row.try_get("checks")?;
     behaviour.columns_with_default.clone_from(&rules.with_default);
+    behaviour.not_null_columns.clone_from(&rules.not_null);
     behaviour.insert_triggers = rules.insert_triggers(&POSTGRES, &table.columns, behaviour);
 
     if row.try_get("has_sequences")? {

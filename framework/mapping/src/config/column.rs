@@ -33,8 +33,8 @@ pub(crate) struct ColumnOptions {
     pub(crate) labels: Vec<String>,
     /// Whether the value is added to the stored one.
     pub(crate) add: bool,
-    /// Whether a record that lacks the field gives NULL.
-    pub(crate) optional: bool,
+    /// Whether a record that lacks the field gives NULL. It overrides the option of the table mapping.
+    pub(crate) optional: Option<bool>,
     /// Overrides the option `round` of the table mapping.
     pub(crate) round: Option<bool>,
     pub(crate) time_format: Option<TimeFormat>,
@@ -52,12 +52,17 @@ impl ColumnOptions {
         !self.from.is_empty() || self.constant.is_some()
     }
 
+    /// Returns whether the entry itself has `optional = true`.
+    pub(crate) fn is_optional(&self) -> bool {
+        self.optional == Some(true)
+    }
+
     /// Returns whether any option says where the value comes from or how it is read.
     pub(crate) fn describes_value(&self) -> bool {
         self.has_source()
             || self.reading.is_some()
             || self.conversion.is_some()
-            || self.optional
+            || self.is_optional()
             || self.round.is_some()
             || self.time_format.is_some()
             || self.timestamp_converter.is_some()
@@ -140,7 +145,7 @@ impl TryFrom<ColumnOptions> for ColumnConfig {
             _ if keys.round.is_some() || keys.timestamp_converter.is_some() => {
                 return Err("this connector does not support round or timestamp_converter");
             }
-            _ if keys.add || keys.optional || keys.join.is_some() || keys.conversion.is_some() => {
+            _ if keys.add || keys.is_optional() || keys.join.is_some() || keys.conversion.is_some() => {
                 return Err(MORE);
             }
             [] => keys.constant.map(ColumnFrom::Constant),
@@ -230,7 +235,7 @@ impl<'de> Visitor<'de> for ColumnVisitor {
                 ColumnOptionName::Join => keys.join = Some(map.next_value()?),
                 ColumnOptionName::Coalesce => keys.coalesce = Some(map.next_value()?),
                 ColumnOptionName::Add => keys.add = map.next_value()?,
-                ColumnOptionName::Optional => keys.optional = map.next_value()?,
+                ColumnOptionName::Optional => keys.optional = Some(map.next_value()?),
                 ColumnOptionName::Round => keys.round = Some(map.next_value()?),
                 ColumnOptionName::TimestampConverter => keys.timestamp_converter = Some(map.next_value()?),
                 ColumnOptionName::TimeFormat => keys.time_format = Some(map.next_value()?),

@@ -33,6 +33,7 @@ pub use section::TableMappingSection;
 pub(crate) use section::{TruncateAction, WriteMode};
 pub(crate) use when::{FilterInput, RecordFilter};
 
+use crate::config::naming::FieldNaming;
 use crate::config::table_config::Config;
 use crate::config::template::TableName;
 use crate::value::session_zone::SessionZone;
@@ -132,6 +133,36 @@ impl ConfiguredTableMappings {
             .flat_map(|sections| &sections.0)
             .any(TableMappingSection::manages)
     }
+
+    fn with_pattern(&self, section: &TableMappingSection, topic: &str) -> TableMappingSection {
+        TableMappingSection { pattern: self.topics.pattern_of(topic).cloned(), ..section.clone() }
+    }
+
+    /// Returns the columns that the other mappings of the sink name in the table of an optional mapping.
+    fn columns_of_others(&self, section: &TableMappingSection, topic: &str) -> Vec<(FieldNaming, String)> {
+        if !section.optional {
+            return Vec::new();
+        }
+        let table_of = |section, topic| self.with_pattern(section, topic).table(topic).ok();
+        let Some(table) = table_of(section, topic) else { return Vec::new() };
+
+        // The other topics of a pattern are unknown here. The empty name finds their table if its name is fixed.
+        let of_patterns = self.topics.patterns().first().map(|_| "");
+        let known = self.topics.names().iter().map(|name| &**name).chain([topic]).chain(of_patterns);
+        let default_topics = known.filter(|name| !self.tables.contains_key(*name));
+        let own_lists = self.tables.iter().map(|(topic, list)| (topic.as_str(), list));
+        let lists = own_lists.chain(default_topics.map(|topic| (topic, &self.table)));
+
+        let mut columns = Vec::new();
+        for (topic, SectionList(sections)) in lists {
+            for other in sections.iter().filter(|other| !std::ptr::eq(*other, section)) {
+                if other.sql.is_none() && table_of(other, topic).is_some_and(|name| name.may_be(&table)) {
+                    columns.extend(other.named_columns().map(|name| (other.naming, name.to_owned())));
+                }
+            }
+        }
+        columns
+    }
 }
 
 impl TableSinkConfig for ConfiguredTableMappings {
@@ -143,12 +174,11 @@ impl TableSinkConfig for ConfiguredTableMappings {
         let name = |nth: usize| {
             if sections.len() == 1 { format!("[{path}]") } else { format!("[[{path}]] number {nth}") }
         };
-        let pattern = self.topics.pattern_of(topic);
-        let with_pattern = |section: &TableMappingSection| TableMappingSection {
-            pattern: pattern.cloned(),
-            ..section.clone()
+        let complete = |section: &TableMappingSection| TableMappingSection {
+            columns_of_others: self.columns_of_others(section, topic),
+            ..self.with_pattern(section, topic)
         };
-        (1..).map(name).zip(sections.iter().map(with_pattern)).collect()
+        (1..).map(name).zip(sections.iter().map(complete)).collect()
     }
 
     fn session_option(&self) -> Option<&'static str> {

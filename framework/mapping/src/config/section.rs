@@ -55,6 +55,11 @@ pub struct TableMappingSection {
     pub(crate) removes_null_characters: bool,
     /// Whether numbers are rounded to fit their columns.
     pub(crate) rounds: bool,
+    /// Whether a nullable column without a default becomes NULL if a record omits its field.
+    pub(crate) optional: bool,
+    /// The columns of the table that other mappings of the sink name, each with the option `names` there. It is
+    /// filled only for `optional`, which leaves them alone.
+    pub(crate) columns_of_others: Vec<(FieldNaming, String)>,
     pub(crate) convert_like: Option<JdbcSink>,
     /// Whether a null becomes the default that the record's schema gives its field.
     pub(crate) schema_defaults: bool,
@@ -183,6 +188,16 @@ impl TableMappingSection {
         reading == Some(ValueInterpretation::JsonText)
     }
 
+    /// Returns each column name that the options mention.
+    pub(super) fn named_columns(&self) -> impl Iterator<Item = &str> {
+        let named = self.columns.keys().chain(&self.config.key).chain(self.column_for_unknown_fields());
+        let soft = self.soft.iter().map(|column| column.value.as_str());
+        // `newer` names a column, or the field path that fills it.
+        let version = self.newer.iter().filter_map(|newer| newer.value.rsplit('.').next());
+
+        named.map(String::as_str).chain(soft).chain(version)
+    }
+
     /// Replaces each column name that the options mention.
     pub(crate) fn rename_columns(&mut self, rename: impl Fn(&str) -> String) -> Result<(), String> {
         let rest = match &mut self.config.unknown_fields {
@@ -227,6 +242,7 @@ impl TableMappingSection {
             self.soft.is_some(),
             self.times.is_some(),
             self.nulls_non_finite,
+            self.optional,
             self.convert_like.is_some(),
             self.newer.is_some(),
             self.sql.is_some(),
@@ -279,8 +295,8 @@ impl TryFrom<TableMappingSection> for TableConfig {
         if !section.fits_table_config() || section.naming != FieldNaming::Exact || has_lists {
             return Err(
                 "this connector does not support format, rows, flatten, when, delete_when, times, newer, \
-                 sql, create, names, ignore_key_fields, non_finite, exclude, rename_topic, unknown_fields = \
-                 \"add\", soft deletes or mode = \"skip\". Its author can add most of them with \
+                 sql, create, names, ignore_key_fields, non_finite, optional, exclude, rename_topic, \
+                 unknown_fields = \"add\", soft deletes or mode = \"skip\". Its author can add most of them with \
                  plan::TopicMappings::compile",
             );
         }

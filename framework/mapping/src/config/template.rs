@@ -24,6 +24,13 @@ impl TableName {
             None => self.table.clone(),
         }
     }
+
+    /// Returns whether two names can refer to the same table. An omitted schema matches any schema.
+    pub(super) fn may_be(&self, other: &Self) -> bool {
+        let schemas = self.schema.as_ref().zip(other.schema.as_ref());
+        self.table.eq_ignore_ascii_case(&other.table)
+            && schemas.is_none_or(|(one, other)| one.eq_ignore_ascii_case(other))
+    }
 }
 
 /// Expands a table name template for a topic. The error is a message that says what is wrong with the

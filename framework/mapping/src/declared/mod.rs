@@ -137,7 +137,7 @@ impl DeclaredTable {
             DeclaredColumn {
                 name: parameter.name.clone(),
                 of: parse::type_of(&name, dialect),
-                not_null: !keys.is_some_and(|keys| keys.optional),
+                not_null: !keys.is_some_and(|keys| keys.is_optional()),
                 ..DeclaredColumn::default()
             }
         };

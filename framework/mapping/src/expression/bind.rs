@@ -77,6 +77,7 @@ impl<T: Table> TableFactory<T> {
             return Err(newer.mistake(&format!("newer = {:?}: {message}", newer.value)));
         }
         mapping.binding = Some(ExpressionBinding { table, section: written, expressions });
+        mapping.choose_nullable_cells();
         Ok(TableRoute::Write(Box::new(mapping)))
     }
 

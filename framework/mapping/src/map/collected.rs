@@ -125,8 +125,8 @@ impl<T: Table> Mapping<T> {
         let section = &self.section;
         let name = section.column_for_unknown_fields()?;
         // A change event has all fields of its row.
-        let is_intended =
-            section.is_debezium || section.columns.get(name).is_some_and(|options| options.value.optional);
+        let is_intended = section.is_debezium
+            || section.columns.get(name).is_some_and(|options| options.value.is_optional());
 
         let updates = matches!(self.mode, Mode::Upsert | Mode::Update);
         (updates && !section.merges_unknown_fields && !is_intended).then(|| {

@@ -4,6 +4,7 @@
 //! name. Such a field is unknown like any other, so nothing is written twice.
 
 use std::collections::HashMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use oncesink_engine::internal::names;
@@ -51,8 +52,13 @@ pub struct Mapping<T> {
     pub(crate) sources: Vec<Option<ColumnSource>>,
     /// The converter for each column.
     pub(crate) converters: Vec<ColumnConverter>,
-    /// The columns that become null if a record has no value for them.
+    /// The columns that become null if a record has no value for them, because their own entry says so.
     pub(crate) optional: Vec<usize>,
+    /// The other columns that do so, because the table mapping has `optional = true`.
+    pub(crate) covered_by_optional: Vec<usize>,
+    /// The columns that become null if their field path leads through a null. A group is one column, or the
+    /// parameters of one expression.
+    pub(crate) null_groups: Vec<Range<usize>>,
     /// The parts that the mapping reads of the value that surrounds its rows.
     pub(crate) outer_projection: Projection,
     /// Whether any column reads the record's key.
@@ -149,6 +155,7 @@ impl<T: Table> Mapping<T> {
                 .any(|source| mapping.is_in_before(source));
         mapping.flatten = RowFlattener::new(&mapping);
         mapping.merge = MergeRules::from_mapping(&mapping)?;
+        mapping.choose_nullable_cells();
         mapping.identity = mapping.find_identity();
         mapping.check_session_zone()?;
         Ok(mapping)
@@ -195,6 +202,8 @@ impl<T: Table> Mapping<T> {
             sources: vec![None; columns],
             converters: (0..columns).map(converter).collect(),
             optional: Vec::new(),
+            covered_by_optional: Vec::new(),
+            null_groups: Vec::new(),
             outer_projection: Projection::default(),
             section: section.clone(),
             merge: MergeRules::default(),
@@ -420,6 +429,8 @@ fn check_supported<T: Table>(section: &TableMappingSection, table: &T) -> Result
         ("add", !merges && section.columns.values().any(|options| options.value.add)),
         ("newer", !merges && section.newer.is_some()),
         ("soft deletes", !merges && section.soft.is_some()),
+        // Only the bundled connectors say which columns have a default.
+        ("optional for a whole table mapping", section.optional && table.dialect().is_none()),
     ])
 }
 

@@ -13,6 +13,7 @@ pub(crate) mod mapping;
 pub(crate) mod matcher;
 pub(crate) mod messages;
 mod null_characters;
+mod nulls;
 mod obstacles;
 pub(crate) mod projection;
 pub(crate) mod row;

@@ -19,12 +19,14 @@ mod check;
 mod complete;
 mod encode;
 mod find;
+pub(crate) mod nulls;
 mod omitted;
 mod read;
 mod version;
 
 use oncesink_engine::{BadRecord, Reason};
 
+use self::nulls::NullCause;
 use super::mapping::Mapping;
 use super::projection::UnmappedFields;
 use super::row_fields::RowFields;
@@ -79,6 +81,12 @@ pub(crate) struct RowBuilder<'b> {
     /// Whether Debezium has sent a placeholder instead of a large, unchanged value. Its column has no cell,
     /// so that it keeps the stored value.
     pub(crate) is_partial: bool,
+    /// The columns for which Debezium has sent that placeholder.
+    unchanged_columns: Vec<usize>,
+
+    // The result of `complete_written_row`.
+    /// The cells that are null although the record has no field for them.
+    pub(crate) implied_nulls: Vec<(usize, NullCause)>,
 
     // The result of `check`.
     /// The first column that an upsert omits although a new row needs it. The row must then exist.
@@ -103,6 +111,8 @@ impl<'b> RowBuilder<'b> {
             schema: None,
             cells: vec![None; mapping.table.columns().len()],
             is_partial: false,
+            unchanged_columns: Vec::new(),
+            implied_nulls: Vec::new(),
             omitted_required: None,
             version: None,
             clears_version: false,
@@ -150,6 +160,17 @@ impl<'b> RowBuilder<'b> {
         }
     }
 
+    /// Returns the key of a step without checking its row, or `None` if the key cannot be converted.
+    pub(crate) fn build_key<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Option<Vec<u8>> {
+        self.read_fields(step).ok()?;
+        self.fill_cells(step).ok()?;
+        if step.mapping.section.removes_null_characters {
+            self.remove_null_characters(step.mapping);
+        }
+
+        self.key(step).ok()
+    }
+
     /// Finds and converts the value of each column that has a source.
     #[inline]
     fn fill_cells<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
@@ -162,6 +183,11 @@ impl<'b> RowBuilder<'b> {
             self.cached_lookups.clear();
         }
         self.is_partial = false;
+        self.unchanged_columns.clear();
+        // The next row of a value keeps only the outer cells that fields have filled.
+        while let Some((column, _)) = self.implied_nulls.pop() {
+            self.cells[column] = None;
+        }
 
         // The fields of text and CSV records always need a conversion.
         let has_typed_fields = mapping.section.text.is_none();

@@ -183,7 +183,7 @@ impl<T: Table> Mapping<T> {
         // A misspelled parameter must be reported like a misspelled field path. This is only possible if the
         // field has exactly the parameter's name.
         if let Some(field) = parameter
-            && named.is_some_and(|keys| !keys.optional)
+            && named.is_some_and(|keys| !keys.is_optional())
             && section.naming == FieldNaming::Exact
             && section.flatten.is_none()
         {
@@ -342,7 +342,7 @@ impl<T: Table> Mapping<T> {
 
         converter.read_as(keys.reading, keys.conversion);
         converter.labels = keys.labels.as_slice().into();
-        if keys.optional {
+        if keys.is_optional() {
             self.optional.push(index);
         }
         Ok(())
@@ -375,7 +375,7 @@ impl<T: Table> Mapping<T> {
             }
             place => matches!(place, FieldPath::Record(Path::Header(_))),
         };
-        if keys.from.iter().all(may_lack) && !keys.optional {
+        if keys.from.iter().all(may_lack) && !keys.is_optional() {
             self.column_paths.push((index, keys.from.clone()));
         }
 

@@ -33,6 +33,8 @@ pub struct TableBehaviour {
     pub checked_columns: Vec<usize>,
     /// The columns that have a default other than NULL.
     pub columns_with_default: Vec<usize>,
+    /// The columns that must not be NULL. [`Column::not_null`] omits those that a trigger may fill.
+    pub not_null_columns: Vec<usize>,
 }
 
 pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
@@ -46,6 +48,7 @@ pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     locks_gaps: false,
     checked_columns: Vec::new(),
     columns_with_default: Vec::new(),
+    not_null_columns: Vec::new(),
 };
 
 impl TableBehaviour {

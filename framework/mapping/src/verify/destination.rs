@@ -105,7 +105,9 @@ impl<T: Table> DestinationTable<T> {
                 .clone()
                 .filter(|column| each().any(|mapping| has_constant(mapping, *column)))
                 .collect(),
-            optional: each().flat_map(|mapping| mapping.optional.clone()).collect(),
+            optional: each()
+                .flat_map(|mapping| mapping.optional.iter().chain(&mapping.covered_by_optional).copied())
+                .collect(),
             repeated_triggers: each()
                 .flat_map(Mapping::repeated_triggers)
                 .map(|one| one.name.clone())

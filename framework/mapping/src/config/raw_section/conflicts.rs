@@ -129,6 +129,11 @@ impl RawSection {
                 "harmless_triggers has no effect with sql, which runs for each record in a session of its own; \
                  remove it",
             ),
+            (
+                sql && self.optional,
+                "optional in a table mapping covers nullable columns, which sql does not have; set it in \
+                 columns for each parameter that may be NULL",
+            ),
             (!sql && self.missing_row.is_some(), "missing_row requires sql; remove it"),
             (
                 write_mode == WriteMode::Skip

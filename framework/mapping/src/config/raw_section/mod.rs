@@ -141,6 +141,8 @@ pub(super) struct RawSection {
     null_characters: Option<NullCharacterOption>,
     #[serde(default)]
     round: bool,
+    #[serde(default)]
+    optional: bool,
     convert_like: Option<JdbcSink>,
     connector_zone: Option<String>,
     #[serde(default)]
@@ -192,7 +194,7 @@ impl RawSection {
         let is_field = |place: &FieldPath| matches!(place, FieldPath::Record(Path::Value(names)) | FieldPath::Row(names) if *names == [field]);
         self.columns.iter().any(|(column, Located { value: options, .. })| {
             let has_same_name = self.names.column_name(column) == self.names.column_name(field);
-            options.optional
+            options.is_optional()
                 && (options.from.iter().any(is_field) || (!options.has_source() && has_same_name))
         })
     }
@@ -293,6 +295,8 @@ impl TryFrom<RawSection> for TableMappingSection {
             nulls_non_finite: written.non_finite == Some(NonFiniteOption::Null),
             removes_null_characters: written.null_characters == Some(NullCharacterOption::Remove),
             rounds: written.round,
+            optional: written.optional,
+            columns_of_others: Vec::new(),
             convert_like: written.convert_like,
             connector_zone,
             schema_defaults: written.schema_defaults,

@@ -39,6 +39,7 @@ impl<'b> RowBuilder<'b> {
             self.restore_omitted_nulls(step);
         }
         self.fill_missing_cells(mapping);
+        self.fill_implied_nulls(step);
 
         if mapping.section.is_debezium && updates_by_key(mapping) {
             self.check_json_has_no_placeholder(step)?;

@@ -48,7 +48,7 @@ impl<'b> RowBuilder<'b> {
             return Some(Value::json_or_null(self.arena.json(field.value).trim_matches('"')));
         }
         if mapping.is_omission_placeholder(&field.value, self.arena) {
-            self.is_partial = true;
+            self.keep_unchanged(column);
             return None;
         }
         Some(converter.convert(field, context))
@@ -77,7 +77,7 @@ impl<'b> RowBuilder<'b> {
             // The source is in the value.
             ColumnSource::Field(slot) => self.field_cell(mapping, column, *slot, context),
             ColumnSource::Below(slot, path) => self
-                .unless_placeholder(self.fields.values[*slot], mapping)
+                .unless_placeholder(self.fields.values[*slot], mapping, column)
                 .and_then(|field| field.below(path))
                 .map(convert),
             ColumnSource::Row => step.row().map(|row| convert(row.into())),
@@ -168,7 +168,7 @@ impl<'b> RowBuilder<'b> {
             (Some(value), Some(name))
                 if matches!(name, "before" | "after") || (step.is_at_top() && !name.starts_with("__")) =>
             {
-                self.unless_placeholder(value.value_at(path)?, mapping).map(convert)
+                self.unless_placeholder(value.value_at(path)?, mapping, column).map(convert)
             }
             (Some(value), _) => value.value_at(path)?.map(convert_metadata),
         })
@@ -327,8 +327,6 @@ impl<'b> RowBuilder<'b> {
         sources: &[ColumnSource],
         skips_nulls: bool,
     ) -> FoundValue<'b> {
-        // The flag is cleared so that the loop sees only the placeholders of this column.
-        let was_partial = std::mem::take(&mut self.is_partial);
         let mut found = None;
         for (path_index, source) in sources.iter().enumerate() {
             let mut lookups = self.cached_lookups.iter();
@@ -346,14 +344,12 @@ impl<'b> RowBuilder<'b> {
 
             if skips_nulls && matches!(value, Some(Value::Null)) {
                 found = value;
-            } else if value.is_some() || self.is_partial {
+            } else if value.is_some() || self.unchanged_columns.contains(&column) {
                 // A value that the source has left out still exists, so no other source may replace it.
                 found = value;
                 break;
             }
         }
-
-        self.is_partial |= was_partial;
         Ok(found)
     }
 
@@ -362,10 +358,19 @@ impl<'b> RowBuilder<'b> {
         &mut self,
         field: Option<FieldValue<'b>>,
         mapping: &Mapping<T>,
+        column: usize,
     ) -> Option<FieldValue<'b>> {
-        let is_left_out = mapping.is_omission_placeholder(&field?.value, self.arena);
-        self.is_partial |= is_left_out;
-        field.filter(|_| !is_left_out)
+        if mapping.is_omission_placeholder(&field?.value, self.arena) {
+            self.keep_unchanged(column);
+            return None;
+        }
+        field
+    }
+
+    #[cold]
+    fn keep_unchanged(&mut self, column: usize) {
+        self.is_partial = true;
+        self.unchanged_columns.push(column);
     }
 }
 

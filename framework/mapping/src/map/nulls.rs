@@ -1,0 +1,81 @@
+//! Chooses the columns that become NULL although a record has no field for them.
+//!
+//! - With `columns.city = "value.address.city"`, the record `{"address": null}` *clears* the column `city`.
+//! - With `optional = true` in the table mapping, so does a record that omits the field.
+//!
+//! Invariant: this never applies to a key, a version, a total or a `NOT NULL` column.
+
+use std::ops::Range;
+
+use super::mapping::{Mapping, UnknownFieldPolicy};
+use super::source::ColumnSource;
+use crate::table::column::{AcceptedValueKind, Table};
+
+impl<T: Table> Mapping<T> {
+    /// Sets `null_groups` and `covered_by_optional`. The sources and the expressions must be known.
+    pub(crate) fn choose_nullable_cells(&mut self) {
+        let stored = (0..self.sources.len()).filter(|column| !self.merge.is_parameter(*column));
+        let nullable = Vec::from_iter(stored.filter(|column| self.accepts_implied_null(*column)));
+
+        // An insert gives the column its default, which leaves no outdated value behind.
+        let clears = self.mode.folds() && !self.is_selection();
+        let groups = nullable.iter().map(|column| self.cells_of(*column));
+        let groups = groups.filter(|cells| clears && cells.clone().any(|cell| self.has_nested_path(cell)));
+        self.null_groups = groups.collect();
+
+        let covered = nullable.iter().filter(|column| self.is_covered_by_optional(**column));
+        let cells = covered.flat_map(|column| self.cells_of(*column));
+        let cells = cells.filter(|cell| self.sources[*cell].is_some() && self.own_optional(*cell).is_none());
+        self.covered_by_optional = cells.collect();
+    }
+
+    /// Returns the cells from which a column gets its value: the parameters of its expression, or its own.
+    fn cells_of(&self, column: usize) -> Range<usize> {
+        self.merge.expression(column).map_or(column..column + 1, |expression| expression.parameters.clone())
+    }
+
+    fn accepts_implied_null(&self, column: usize) -> bool {
+        let definition = &self.real_table().columns()[column];
+        let is_not_null = definition.not_null
+            || definition.required
+            || self.table.behaviour().not_null_columns.contains(&column);
+        let has_special_role = self.key.contains(&column)
+            || self.merge.version == Some(column)
+            || self.merge.sums.contains(&column)
+            || self.unknown == UnknownFieldPolicy::Column(column);
+
+        !is_not_null && !has_special_role && definition.takes != AcceptedValueKind::Unsupported
+    }
+
+    fn has_nested_path(&self, cell: usize) -> bool {
+        self.sources[cell].iter().flat_map(ColumnSource::each).any(|source| match source {
+            ColumnSource::Below(..) => true,
+            ColumnSource::Value(path) | ColumnSource::Key(path) => path.len() > 1,
+            _ => false,
+        })
+    }
+
+    /// Returns whether the mapping's option `optional` applies to a nullable column.
+    fn is_covered_by_optional(&self, column: usize) -> bool {
+        let section = &self.section;
+        let name = &self.table.columns()[column].name;
+        let is_named_elsewhere =
+            || section.columns_of_others.iter().any(|(naming, other)| naming.matches(other, name));
+
+        section.optional
+            && !self.table.behaviour().columns_with_default.contains(&column)
+            && self.own_optional(column) != Some(false)
+            && !is_named_elsewhere()
+    }
+
+    /// Returns the option `optional` in the entry of a column or a parameter.
+    fn own_optional(&self, column: usize) -> Option<bool> {
+        let name = &self.table.columns()[column].name;
+        // The entry of a computed column is only in the section that the user wrote.
+        let mut computed =
+            self.written_section().columns.iter().filter(|(_, entry)| entry.value.sql.is_some());
+        let computed = computed.find(|(written, _)| self.section.naming.matches(written, name));
+
+        self.section.columns.get(name).or(computed.map(|(_, entry)| entry))?.value.optional
+    }
+}

@@ -1,0 +1,88 @@
+//! Sets the cells that a record implies to be null. [`crate::map::nulls`] chooses the columns.
+
+use std::ops::Range;
+
+use super::RowBuilder;
+use crate::decode::object::FieldValue;
+use crate::map::source::ColumnSource;
+use crate::route::step::RowStep;
+use crate::table::column::Table;
+use crate::value::Value;
+
+/// Why a cell is null although the record has no field for it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NullCause {
+    /// The table mapping has `optional = true`.
+    Optional,
+    /// The field path leads through a null.
+    NullObject,
+}
+
+impl<'b> RowBuilder<'b> {
+    /// Fills the missing cells that the record implies to be null, and lists them in `implied_nulls`.
+    #[inline]
+    pub(super) fn fill_implied_nulls<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+        for column in &step.mapping.covered_by_optional {
+            self.imply_null(*column, NullCause::Optional);
+        }
+
+        // An expression is evaluated only if it has all of its parameters.
+        for group in &step.mapping.null_groups {
+            if self.cells[group.clone()].iter().any(Option::is_none) && self.is_cleared(step, group) {
+                group.clone().for_each(|column| self.imply_null(column, NullCause::NullObject));
+            }
+        }
+    }
+
+    #[inline]
+    fn imply_null(&mut self, column: usize, cause: NullCause) {
+        if self.cells[column].is_none() && !self.unchanged_columns.contains(&column) {
+            self.cells[column] = Some(Value::Null);
+            self.implied_nulls.push((column, cause));
+        }
+    }
+
+    /// Returns whether each missing cell of a group has a field path that leads through a null.
+    fn is_cleared<T: Table>(&mut self, step: &RowStep<'_, 'b, T>, group: &Range<usize>) -> bool {
+        group.clone().all(|column| match &step.mapping.sources[column] {
+            _ if self.cells[column].is_some() => true,
+            _ if self.unchanged_columns.contains(&column) => false,
+            // The first part without a value decides about a joined text.
+            Some(ColumnSource::Joined(parts, _)) => {
+                let missing =
+                    parts.iter().find(|part| matches!(self.find_cell(step, column, part), Ok(None)));
+                missing.is_some_and(|part| self.leads_through_null(step, part))
+            }
+            source => {
+                source.iter().flat_map(ColumnSource::each).any(|one| self.leads_through_null(step, one))
+            }
+        })
+    }
+
+    fn leads_through_null<T: Table>(&self, step: &RowStep<'_, 'b, T>, source: &ColumnSource) -> bool {
+        self.objects_on_path(step, source).any(|(_, object)| object.value.is_null())
+    }
+
+    /// Returns the objects and the null that a source's path leads through, each with its depth from 0.
+    pub(crate) fn objects_on_path<'s, T: Table>(
+        &self,
+        step: &RowStep<'_, 'b, T>,
+        source: &'s ColumnSource,
+    ) -> impl Iterator<Item = (usize, FieldValue<'b>)> + use<'s, 'b, T> {
+        // The parts of a change event outside its row, such as `before`, are null for other reasons.
+        let is_debezium = step.mapping.section.is_debezium;
+        let (first, rest) = match source {
+            ColumnSource::Below(slot, path) => (self.fields.values[*slot], path.as_slice()),
+            ColumnSource::Value(path) if path.len() > 1 && (!is_debezium || step.is_at_top()) => {
+                (step.input.value.and_then(|value| value.value_at(&path[..1]).ok()?), &path[1..])
+            }
+            ColumnSource::Key(path) if path.len() > 1 && !is_debezium => {
+                let key = step.input.key.as_ref().ok();
+                (key.and_then(|key| key.at(&path[..1])).map(FieldValue::from), &path[1..])
+            }
+            _ => (None, &[][..]),
+        };
+
+        (0..rest.len()).map_while(move |depth| Some((depth, first?.below(&rest[..depth])?)))
+    }
+}
