@@ -188,7 +188,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             let mut previous_value_index = None;
             let outcome = reader.read(&record, |step, row| {
                 let is_first_step = steps == 0;
-                self.count_step(part_index, step.action, is_first_step);
+                self.count_step(part_index, step, is_first_step);
 
                 // A record can hold several values, such as the lines of a CSV text. `nth` numbers them.
                 let is_new_value = is_first_step || step.input.nth != previous_value_index;
@@ -232,10 +232,11 @@ impl<'m, T: Table> StageBuilder<'m, T> {
 
     /// Counts the row of a step, and its record if this is the record's first step.
     #[inline]
-    fn count_step(&mut self, part: usize, action: RowAction, is_first: bool) {
+    fn count_step(&mut self, part: usize, step: &RowStep<'_, '_, T>, is_first: bool) {
+        let action = step.action;
         if !is_first {
             self.has_multi_step_record = true;
-        } else if matches!(action, RowAction::Delete | RowAction::Truncate) {
+        } else if matches!(action, RowAction::Delete | RowAction::Truncate) && !step.is_for_old_key {
             self.counts[part].deleted += 1;
         } else {
             self.counts[part].records += 1;

@@ -108,6 +108,10 @@ impl<'b> Document<'b> {
         }
     }
 
+    pub(crate) fn arena(&self) -> &'b RecordArena {
+        self.context.arena
+    }
+
     #[inline]
     pub(crate) fn is_null(&self) -> bool {
         self.json.get() == Some(&"null")

@@ -1,13 +1,14 @@
 //! Change events whose key columns come from the row, as for a source table without a primary key.
 //!
-//! The field `before` identifies the row to delete. An update that changes a key column also deletes that
+//! The field `before` identifies the row to delete. An update that changes a key column first deletes that
 //! row.
 
 use super::mapping::Mapping;
+use super::row::RowBuilder;
 use super::source::ColumnSource;
-use crate::decode::document::{Document, JsonNode};
+use crate::decode::document::RowLocation;
 use crate::decode::json;
-use crate::route::step::RowStep;
+use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
 
 /// What Debezium puts into `before` for a NOT NULL column whose old value is not in the source's log.
@@ -46,24 +47,40 @@ impl<T: Table> Mapping<T> {
         };
         self.key.iter().filter_map(value).collect()
     }
-
-    /// Returns the field `before` of an update that changes a key column.
-    pub(crate) fn row_with_old_key<'b>(
-        &self,
-        event: &Document<'b>,
-        after: JsonNode<'b>,
-    ) -> Option<JsonNode<'b>> {
-        if !self.takes_delete_key_from_before {
-            return None;
-        }
-        let before = event.field("before").ok()??;
-        let (old, new) = (self.key_values(before.raw), self.key_values(after.raw));
-        let is_known = old.iter().all(|(_, raw)| raw.is_some_and(|raw| raw != "null"));
-        (is_known && old != new).then_some(before)
-    }
 }
 
 impl<T: Table> RowStep<'_, '_, T> {
+    /// Returns the delete that must precede this step, if the step is an update that changes a key column.
+    #[inline]
+    pub(crate) fn delete_of_old_key(&self) -> Option<Self> {
+        let mapping = self.mapping;
+        if !mapping.takes_delete_key_from_before || self.action != RowAction::Write {
+            return None;
+        }
+        let Some(RowLocation::Nested(after)) = self.location else { return None };
+        let before = self.input.value?.field("before").ok()??;
+
+        let old = mapping.key_values(before.raw);
+        let is_known = old.iter().all(|(_, raw)| raw.is_some_and(|raw| raw != "null"));
+        if !is_known || old == mapping.key_values(after.raw) {
+            return None;
+        }
+
+        let location = Some(RowLocation::Nested(before));
+        let delete = Self { action: RowAction::Delete, location, is_for_old_key: true, ..*self };
+        (!delete.has_same_key_as(self)).then_some(delete)
+    }
+
+    /// Returns whether two steps have the same key after its conversion, as two times of one day have in a
+    /// date column. A target without tables compares its own keys.
+    fn has_same_key_as(&self, other: &Self) -> bool {
+        let Some(value) = self.input.value.filter(|_| !self.mapping.is_selection()) else { return false };
+        let mut row = RowBuilder::new(self.mapping, value.arena());
+
+        let key = row.build_key(self);
+        key.is_some() && key == row.build_key(other)
+    }
+
     /// Returns whether a key column in `before` may hold a placeholder instead of the old value.
     ///
     /// The log of a table without a primary key has whole rows, and its records have no key. For any other

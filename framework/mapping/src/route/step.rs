@@ -60,6 +60,8 @@ pub(crate) struct RowStep<'s, 'b, T> {
     pub(crate) location: Option<RowLocation<'b>>,
     /// The position of the row in the array that `rows` names.
     pub(crate) element: Option<usize>,
+    /// Whether this deletes the old row of an update that changes a key. The next step writes the new row.
+    pub(crate) is_for_old_key: bool,
 }
 
 /// An action, with the row that it applies to.
@@ -78,9 +80,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         for (position, (section, mapping)) in self.mappings().enumerate() {
-            let mut step = |(action, location): ActionWithRow<'b>, element| {
-                on_step(&RowStep { input: self, section, mapping, action, location, element })
-            };
+            let mut step = |action, element| on_step(&self.step(section, mapping, action, element));
             let reject = |error| Box::new(mapping.reject(self.record, error, None));
             match (self.value, &mapping.section.rows) {
                 (None, _) => {
@@ -92,10 +92,12 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                     let Some(action) = self.action_of_event(mapping, event).map_err(reject)? else {
                         continue;
                     };
-                    step(action, None)?;
-                    if let Some(before) = self.row_with_old_key(mapping, event, action) {
-                        step((RowAction::Delete, Some(RowLocation::Nested(before))), None)?;
+                    // The delete comes first, because the database may consider the two keys equal.
+                    let step = self.step(section, mapping, action, None);
+                    if let Some(delete) = step.delete_of_old_key() {
+                        on_step(&delete)?;
                     }
+                    on_step(&step)?;
                 }
                 (Some(value), _) if position < self.delete_count => {
                     self.for_each_delete(mapping, value, &mut step)?
@@ -105,6 +107,17 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
             }
         }
         Ok(())
+    }
+
+    #[inline]
+    pub(super) fn step<'s>(
+        &'s self,
+        section: usize,
+        mapping: &'s Mapping<T>,
+        (action, location): ActionWithRow<'b>,
+        element: Option<usize>,
+    ) -> RowStep<'s, 'b, T> {
+        RowStep { input: self, section, mapping, action, location, element, is_for_old_key: false }
     }
 
     /// Returns what a Debezium event does to the table of a mapping, or `None` if it does nothing.
@@ -156,19 +169,6 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
             },
             ChangeEvent::Delete(_) | ChangeEvent::Other => None,
         })
-    }
-
-    /// Returns the row to delete after `action`, if the event is an update that changes a key column.
-    fn row_with_old_key(
-        &self,
-        mapping: &Mapping<T>,
-        event: &Document<'b>,
-        action: ActionWithRow<'b>,
-    ) -> Option<JsonNode<'b>> {
-        match action {
-            (RowAction::Write, Some(RowLocation::Nested(after))) => mapping.row_with_old_key(event, after),
-            _ => None,
-        }
     }
 
     /// Takes the steps for the option `rows`, which names an object or an array of objects.

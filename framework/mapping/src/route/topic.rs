@@ -372,14 +372,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
 
         for (section, route) in topic.sections.iter().enumerate() {
             let Some(mapping) = route.mapping() else { continue };
-            on_step(&RowStep {
-                input,
-                section,
-                mapping,
-                action: RowAction::Delete,
-                location: None,
-                element: None,
-            })?;
+            on_step(&input.step(section, mapping, (RowAction::Delete, None), None))?;
         }
         Ok(())
     }
