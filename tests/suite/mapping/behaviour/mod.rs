@@ -49,6 +49,7 @@ macro_rules! cases {
 }
 
 mod absent;
+mod changed_keys;
 mod collected;
 mod conditions;
 mod csv;
@@ -61,7 +62,9 @@ mod manual;
 mod matching;
 mod modes;
 mod names;
+mod null_objects;
 mod nulls;
+mod omitted_nulls;
 mod paths;
 mod sections;
 mod shuffled;
