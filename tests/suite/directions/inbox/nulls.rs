@@ -26,6 +26,23 @@ async fn id_that_is_the_text_null_is_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn null_part_of_a_composite_id_is_reported_only_if_events_share_the_id() {
+    let mut pipeline = pipeline::<Schema>("nulls", KEYLESS_COLUMNS, "").await;
+    pipeline.sink_lines = "dedupe = ['key', 'header:id']".to_owned();
+    let events = [event(0, 1, 5), event(0, 2, 6), event(0, 2, 6)];
+    pipeline.kafka.produce(&pipeline.topic, events.map(|event| event.key("null"))).await;
+    for command in ["check", "run --until-end"] {
+        let output = run_command(&pipeline, command, 0).await;
+        assert!(!output.contains(NULL_ID), "{output}");
+    }
+
+    let events = [event(0, 3, 7), event(0, 3, 8)];
+    pipeline.kafka.produce(&pipeline.topic, events.map(|event| event.key("null"))).await;
+    assert_command_output(&pipeline, "check", 0, NULL_ID).await;
+    assert_command_output(&pipeline, "run --until-end", 0, NULL_ID).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn null_value_is_reported_only_if_it_is_dropped() {
     let pipeline = pipeline::<Schema>("nulls", "id bigint PRIMARY KEY, v bigint", DELETES).await;
     let write = |id: i64| event(0, id, 0).key(id.to_string());

@@ -5,22 +5,37 @@ use std::collections::BTreeSet;
 
 use super::DedupeOptions;
 use crate::model::record::Record;
+use crate::util::path::Path;
 
 impl DedupeOptions {
     /// Returns the warnings about a sample in which the first record with each id would be written.
     #[doc(hidden)]
     pub fn null_warnings(&self, records: &[Record<'_>]) -> Vec<String> {
         let mut seen = BTreeSet::new();
-        let mut duplicates =
-            records.iter().filter(|record| self.id("", record).is_ok_and(|id| !seen.insert(id)));
+        let (duplicates, written): (Vec<Record<'_>>, Vec<Record<'_>>) =
+            records.iter().copied().partition(|record| self.id("", record).is_ok_and(|id| !seen.insert(id)));
 
-        let null_id = records.iter().find_map(|record| self.null_id_warning(record));
-        null_id.into_iter().chain(duplicates.find_map(Self::null_duplicate_warning)).collect()
+        let null_id = self.null_id_warning(&written, &duplicates);
+        null_id.into_iter().chain(duplicates.iter().find_map(Self::null_duplicate_warning)).collect()
     }
 
-    /// Returns a warning if a part of the record's id is the text `null`.
-    pub(crate) fn null_id_warning(&self, record: &Record<'_>) -> Option<String> {
-        let (path, _) = self.parts(record).find(|(_, part)| is_null(part))?;
+    /// Returns a warning if a part of an id is the text `null`. The other parts of a composite id may still tell
+    /// events apart, so such an id is reported only for a duplicate that is no copy of a written record.
+    pub(crate) fn null_id_warning<'r>(
+        &self,
+        written: &[Record<'r>],
+        duplicates: &[Record<'r>],
+    ) -> Option<String> {
+        let null_part =
+            |record: &Record<'r>| self.parts(record).find(|(_, part)| is_null(part)).map(|(path, _)| path);
+        let has_no_id = |record: &Record<'r>| {
+            self.parts(record).all(|(path, part)| *path == Path::Topic || is_null(&part))
+        };
+        let is_copy = |record: &Record<'_>| written.iter().any(|other| other.value() == record.value());
+
+        let lost = duplicates.iter().filter(|record| null_part(record).is_some() && !is_copy(record));
+        let mut affected = lost.chain(written.iter().filter(|record| has_no_id(record)));
+        let (record, path) = affected.find_map(|record| Some((record, null_part(record)?)))?;
         Some(format!(
             "dedupe: {path} is the text null at {}@{}. Different events with this id are dropped as duplicates. \
              Have the producer send an id, or set dedupe to one that every event has",

@@ -120,8 +120,9 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     fn report_null_ids(&self, batch: &Batch) {
         let Some(inbox) = &self.settings.inbox else { return };
         for part in batch.parts() {
-            let mut sample = part.duplicate_records().chain(part.records()).take(SAMPLE_MAX);
-            if let Some(text) = sample.find_map(|record| inbox.dedupe.null_id_warning(&record)) {
+            let written = Vec::from_iter(part.records().take(SAMPLE_MAX));
+            let duplicates = Vec::from_iter(part.duplicate_records().take(SAMPLE_MAX));
+            if let Some(text) = inbox.dedupe.null_id_warning(&written, &duplicates) {
                 self.settings.bad_record_log.remark(&part.topic_partition().topic, "null id", &text);
             }
         }
