@@ -10,11 +10,10 @@ use crate::value::wall_time::ParsedTimestamp;
 use crate::value::{self, ColumnReadOptions, Zone};
 
 const VERSION: &str = "newer compares instants as local times of zone, so it can ignore a newer record in the \
-    hour that repeats when the clocks go back. Change the column to a type that stores instants, such as \
-    timestamptz or MySQL's timestamp, and convert its values from that zone";
+    hour that repeats when the clocks go back. See \"Instants as local times\" in docs/guides/time-zones.md";
 const STATEMENT: &str = "zone turns this instant into a local time, but the sink's sessions use UTC. That is \
-    right for a DATETIME, and shifts a TIMESTAMP. For a TIMESTAMP, set session_time_zone to the same zone, which \
-    also applies to defaults and triggers. For a DATETIME, session_time_zone = \"UTC\" ends this warning";
+    right for a DATETIME, and shifts a TIMESTAMP unless the statement converts it. See \"Instants as local \
+    times\" in docs/guides/time-zones.md";
 const EXPRESSION: &str = "zone turns this instant into a local time, but the sink's sessions use UTC, so the \
     TIMESTAMP is shifted. Set session_time_zone to the same zone, which also applies to defaults and triggers. If \
     the expression corrects the shift, remove that conversion at the same time";
