@@ -1,4 +1,4 @@
-//! The data beside `rows` is written, makes its record bad, or causes a warning whose advice ends it.
+//! The data beside `rows` is written, makes its record bad, or causes a warning that the manual's remedy ends.
 
 use oncesink_test_support::kafka::Record;
 
@@ -68,7 +68,7 @@ async fn other_policies_warn_about_a_record_without_rows_until_it_is_skipped() {
     let warnings = [
         "is null in a sampled record, so the whole record is dropped, with its data in refunded",
         "is empty in a sampled record, so the whole record is dropped, with its data in note",
-        condition,
+        "See \"Records without rows\"",
     ];
 
     for policy in ["", "unknown_fields = 'column:rest',", "unknown_fields = 'error', columns.rest = 'value',"]

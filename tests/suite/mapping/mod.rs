@@ -21,6 +21,7 @@ pub(crate) mod random;
 mod registry;
 mod replica;
 mod round_trips;
+mod sampled_warnings;
 mod schema_files;
 mod server_costs;
 mod shared_upserts;

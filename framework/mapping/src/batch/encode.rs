@@ -88,7 +88,7 @@ impl<T: Table> TopicMappings<T> {
             }));
         }
 
-        self.by_topic.insert(topic.to_owned(), TopicRoutes { sections, targets });
+        self.by_topic.insert(topic.to_owned(), TopicRoutes::new(sections, targets));
     }
 
     /// Returns the mapping of a topic, or the first one if the topic has several.

@@ -1,6 +1,7 @@
 //! The options `when` and `delete_when`, which select records, as in `when = { "value.type" = ["arrived",
 //! "moved"] }`.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use oncesink_engine::internal::path::Path;
@@ -74,6 +75,19 @@ impl RecordFilter {
         self.listed_values().filter(|(_, values)| values.len() == 1).map(|(place, _)| place)
     }
 
+    /// Returns the field paths that `exists` tests, each with its argument.
+    pub(crate) fn existence_tests(&self) -> impl Iterator<Item = (&FieldPath, bool)> {
+        self.0.iter().filter_map(|(place, condition)| match condition {
+            Condition::Exists(exists) => Some((place, *exists)),
+            _ => None,
+        })
+    }
+
+    /// Returns a filter that has only the conditions on some field paths.
+    pub(crate) fn only(&self, keeps: impl Fn(&FieldPath) -> bool) -> Self {
+        Self(self.0.iter().filter(|(place, _)| keeps(place)).cloned().collect())
+    }
+
     /// Returns whether it is certain that no record can match both filters.
     pub(super) fn excludes(&self, other: &Self) -> bool {
         self.listed_values().any(|(place, values)| {
@@ -116,6 +130,14 @@ fn is_in_value(place: &FieldPath) -> bool {
 }
 
 impl<'i, 'b: 'i> FilterInput<'i, 'b> {
+    /// Returns the JSON or the text at a path, unless it is missing or null.
+    pub(crate) fn written_at(self, place: &FieldPath) -> Option<Cow<'i, str>> {
+        Some(match self.find(place).ok()?? {
+            FoundField::Json(node) => node.raw.into(),
+            FoundField::Text(text) => text,
+        })
+    }
+
     /// Returns the field at a path, unless it is missing or null.
     fn find(self, place: &FieldPath) -> Result<Option<FoundField<'i>>, RecordError> {
         let Self { record, value, key, .. } = self;

@@ -3,6 +3,7 @@
 //! Invariant: each column has one source. The column for unknown fields does not take the field of its own
 //! name. Such a field is unknown like any other, so nothing is written twice.
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::flatten::RowFlattener;
 use super::matcher::NameMatcher;
-use super::projection::{Projection, UnmappedFields, paths};
+use super::projection::{Coverage, Projection, UnmappedFields, paths};
 use super::source::ColumnSource;
 use crate::batch::merge::MergeRules;
 use crate::config::table_config::{TableConfig, TombstoneAction, UnknownFields};
@@ -285,6 +286,36 @@ impl<T: Table> Mapping<T> {
     /// Returns whether the fields of an object with this name have their own columns.
     pub(crate) fn flattens(&self, field: &str) -> bool {
         self.flatten.as_ref().is_some_and(|flatten| flatten.opens(field))
+    }
+
+    /// Returns how much the columns and `exclude` read of the field at a path in the row.
+    pub(crate) fn coverage_in_row(&self, path: &[Cow<'_, str>]) -> Coverage {
+        let by_path = self.slot_for(&path[0]).map_or(Coverage::None, |slot| {
+            let parts = self.projections.iter().find(|(other, _)| *other == slot);
+            parts.map_or(Coverage::All, |(_, parts)| parts.coverage(&path[1..]))
+        });
+
+        let separator = self.section.flatten.as_ref().filter(|_| by_path != Coverage::All);
+        match separator.map(|separator| path.join(separator)) {
+            Some(joined) if path.len() > 1 && self.slot_for(&joined).is_some() => Coverage::All,
+            Some(joined) if self.flattens(&joined) => Coverage::Part,
+            _ => by_path,
+        }
+    }
+
+    /// Returns whether the row is the value itself, so that this mapping is the parent of any with nested rows.
+    pub(crate) fn is_parent(&self) -> bool {
+        self.section.rows.as_ref().is_none_or(Vec::is_empty)
+    }
+
+    /// Returns whether two mappings find their rows in the same place.
+    pub(crate) fn has_same_rows(&self, other: &Self) -> bool {
+        self.section.rows == other.section.rows && self.section.is_debezium == other.section.is_debezium
+    }
+
+    /// Returns whether the mapping has an explicit `unknown_fields = "error"`.
+    pub(crate) fn is_strict(&self) -> bool {
+        self.section.unknown_fields_is_set && self.unknown == UnknownFieldPolicy::Error
     }
 
     /// Returns the slot of the field with exactly this name.

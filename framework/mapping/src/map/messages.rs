@@ -63,7 +63,7 @@ pub(crate) fn without_column<T: Table>(
     }
     if mapping.section.rows.is_some() && left.iter().all(|(name, _)| name.starts_with("value.")) {
         return format!(
-            "{message} (the option rows leaves this out; map it in columns, test it in when, or, if it is \
+            "{message} (the option rows leaves this out; map it in columns, or, if it is \
              not needed, set unknown_fields = \"ignore\", which drops all such fields and every record that \
              lacks the rows)"
         );

@@ -24,5 +24,5 @@ pub(crate) mod source;
 mod tests;
 mod time_zone;
 mod triggers;
-mod unkeyed;
+pub(crate) mod unkeyed;
 mod value_options;

@@ -22,6 +22,14 @@ pub(crate) enum Projection {
     Below(BTreeMap<String, Self>),
 }
 
+/// How much of a value is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Coverage {
+    None,
+    Part,
+    All,
+}
+
 impl Default for Projection {
     fn default() -> Self {
         Self::Below(BTreeMap::new())
@@ -64,10 +72,15 @@ impl Projection {
         }
     }
 
-    /// Returns the fields of which only some parts are read.
-    pub(crate) fn partly_read_fields(&self) -> impl Iterator<Item = &str> {
-        let fields = if let Self::Below(fields) = self { Some(fields) } else { None };
-        fields.into_iter().flatten().filter(|(_, parts)| **parts != Self::All).map(|(name, _)| name.as_str())
+    /// Returns how much of the value at a path is read.
+    pub(crate) fn coverage(&self, path: &[Cow<'_, str>]) -> Coverage {
+        match (self, path.split_first()) {
+            (Self::All, _) => Coverage::All,
+            (Self::Below(_), None) => Coverage::Part,
+            (Self::Below(fields), Some((name, rest))) => {
+                fields.get(&**name).map_or(Coverage::None, |parts| parts.coverage(rest))
+            }
+        }
     }
 
     /// Returns what is not read of a value. Null leaves nothing, and any other value without fields is left

@@ -12,7 +12,7 @@ use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
 
 /// What Debezium puts into `before` for a NOT NULL column whose old value is not in the source's log.
-const PLACEHOLDERS: [&str; 8] = [
+pub(crate) const PLACEHOLDERS: [&str; 8] = [
     "0",
     "0.0",
     "false",

@@ -24,7 +24,7 @@ use crate::batch::encode::TopicMappings;
 use crate::config::FieldPath;
 use crate::decode::arena::RecordArena;
 use crate::decode::change_tools::change_tool;
-use crate::decode::json::{below, fields};
+use crate::decode::json::fields;
 use crate::decode::key::RecordKey;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::messages::NamedWarning;
@@ -34,6 +34,7 @@ use crate::replica::binlog::SampledChanges;
 use crate::replica::source::{disabled_actions, lost_cascades};
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::{RecordRouter, TopicRoutes};
+use crate::route::unread::Treatment;
 use crate::table::column::Table;
 
 /// The maximum number of elements that are examined in an array of rows or of values.
@@ -50,8 +51,10 @@ struct TopicSample<'r> {
     sections: Vec<MappingSample<'r>>,
     /// For each top-level field of the sampled rows, whether any mapping uses it.
     is_field_used: BTreeMap<FieldKey<'r>, bool>,
-    /// The nested fields that are silently dropped.
-    dropped_fields: Vec<String>,
+    /// The unread fields to which an explicit `unknown_fields` would apply.
+    left_out: Vec<String>,
+    /// The warnings about other data that is dropped.
+    dropped: Vec<NamedWarning>,
     /// Whether the records are the change events of a tool such as Debezium.
     are_change_events: bool,
 }
@@ -105,16 +108,22 @@ impl<T: Table> TopicMappings<T> {
         // Several mappings of one table can have the same warning.
         warnings.dedup();
         warnings.extend(super::incomplete::warnings(topic, records));
+        warnings.extend(super::cleared::warnings(topic, records));
+
         let mut envelope_warnings = super::envelopes::warnings(topic, records);
-        envelope_warnings.extend(super::dropped::warnings(topic, records));
+        envelope_warnings.extend(sample.dropped);
         envelope_warnings.extend(super::evident::warnings(topic, records));
+        envelope_warnings.extend(super::conditions::warnings(topic, records));
+
+        // A missing path of `delete_when` has two warnings of the same name if `exists` tests it.
+        warnings.retain(|warning| envelope_warnings.iter().all(|other| other.name != warning.name));
 
         let used_field_count = sample.is_field_used.values().filter(|is_used| **is_used).count();
         let total_field_count = sample.is_field_used.len();
 
         // The names and the pairs of `Account` are released API. Its field `misread` has all warnings about
         // the mappings, and not only those about misread values.
-        let mut report = Account::new(path_matches, sample.dropped_fields);
+        let mut report = Account::new(path_matches, sample.left_out);
         report.fields = Some((used_field_count, total_field_count));
         report.misread = warnings.into_iter().map(NamedWarning::into_pair).collect();
         report.envelope_warnings = envelope_warnings.into_iter().map(NamedWarning::into_pair).collect();
@@ -138,7 +147,8 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
     report.has_conditions = topic
         .mappings()
         .any(|mapping| !mapping.section.when.is_empty() || mapping.section.delete_when.is_some());
-    report.has_ambiguous_columns = topic.mappings().any(needs_sample);
+    report.has_ambiguous_columns =
+        topic.mappings().any(needs_sample) || super::conditions::needs_sample(topic);
     // A sink that continues another program's table must use the same time zone as that program.
     report.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
 }
@@ -149,12 +159,14 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
 /// - Neither the source nor the target applies a cascading foreign key.
 /// - An entry of `exclude` is misspelled.
 /// - A time is shifted or merged with another, a label has moved, or a null hides a value.
+/// - A column is cleared by mistake.
 fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
     ambiguous::columns(mapping).next().is_some()
         || mapping.has_source_version()
         || disabled_actions(mapping).next().is_some()
         || !mapping.section.excluded.is_empty()
         || super::evident::needs_sample(mapping)
+        || super::cleared::needs_sample(mapping)
 }
 
 impl<'r> TopicSample<'r> {
@@ -167,11 +179,12 @@ impl<'r> TopicSample<'r> {
         let mut sample = Self {
             sections: topic.sections.iter().map(|_| MappingSample::default()).collect(),
             is_field_used: BTreeMap::new(),
-            dropped_fields: Vec::new(),
+            left_out: Vec::new(),
+            dropped: Vec::new(),
             are_change_events: has_change_event(records),
         };
 
-        let needs_all_records = topic.mappings().any(may_depend_on_rare_records);
+        let needs_all_records = topic.sections.len() > 1 || topic.mappings().any(may_depend_on_rare_records);
         let record_limit = if needs_all_records { records.len() } else { SMALL_SAMPLE };
 
         let mut router = RecordRouter::new(topic, arena);
@@ -190,7 +203,7 @@ impl<'r> TopicSample<'r> {
                 }
 
                 sample.sections[step.section].add(step, arena);
-                sample.note_dropped_fields(step);
+                sample.note_unread_fields(topic, step);
                 Ok(())
             });
         }
@@ -224,27 +237,21 @@ impl<'r> TopicSample<'r> {
         Ok(())
     }
 
-    /// Notes the nested fields that are silently dropped. For example, if a column reads only
-    /// `value.customer.name`, then `customer.address` is dropped unless an option says what to do with it.
-    fn note_dropped_fields<T: Table>(&mut self, step: &RowStep<'_, '_, T>) {
-        let mapping = step.mapping;
-        let is_decided_by_option =
-            mapping.checks_nested_fields || mapping.unknown == UnknownFieldPolicy::Ignore;
-        let table_exists = mapping.absent.is_none();
-        if is_decided_by_option || !table_exists {
-            return;
+    /// Notes the fields of a step that are dropped without an error.
+    fn note_unread_fields<T: Table>(&mut self, topic: &TopicRoutes<T>, step: &RowStep<'_, '_, T>) {
+        let mut dropped = Vec::new();
+        for (path, treatment) in step.unread_fields() {
+            match treatment {
+                Treatment::LeftOut => add_name(&mut self.left_out, &path),
+                Treatment::Dropped => add_name(&mut dropped, &path),
+                Treatment::Rejected => {}
+            }
         }
+        dropped_in_key(step).iter().for_each(|path| add_name(&mut self.left_out, path));
 
-        let mut dropped = dropped_in_row(step);
-        // The fields around the row of a change event are only metadata.
-        if !self.are_change_events {
-            dropped.extend(dropped_in_value(step));
-        }
-        dropped.extend(dropped_in_key(step));
-
-        for path in &dropped {
-            add_name(&mut self.dropped_fields, path);
-        }
+        let warning = super::dropped::warning(topic, step, &dropped);
+        let warning = warning.filter(|new| self.dropped.iter().all(|known| known.name != new.name));
+        self.dropped.extend(warning);
     }
 }
 
@@ -282,42 +289,14 @@ fn should_be_object<T: Table>(step: &RowStep<'_, '_, T>, row_json: &str) -> bool
     step.is_at_top() && !may_be_stored_whole
 }
 
-/// Returns the paths of the unread fields in the partly read objects of the row. If a column reads only
-/// `value.a.x` of the row `{"a": {"x": 1, "y": 2}, "b": 3}`, that is `a.y`, but not `b`.
-fn dropped_in_row<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
-    let mapping = step.mapping;
-    let mut dropped = Vec::new();
-    for (slot, projection) in &mapping.projections {
-        // A slot is an index into the names of the top-level fields that the mapping reads.
-        let name = &mapping.slots[*slot];
-        if step.is_field_used_elsewhere(name) || mapping.flattens(name) {
-            continue;
-        }
-
-        if let Some(row) = step.row()
-            && let Some(object) = below(row.raw, &[name])
-            && let Ok(Some(unread)) = projection.unmapped(object)
-        {
-            dropped.extend(dotted_paths(&[(Cow::Borrowed(name.as_str()), unread)]));
-        }
-    }
-    dropped
-}
-
-/// Returns the paths of the unread fields in the value that surrounds nested rows. If `rows` is
-/// `value.items` and a column reads `value.id` of `{"id": 1, "note": "x", "items": [..]}`, that is
-/// `value.note`.
-fn dropped_in_value<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
-    let Some(projection) = step.input.outer_projection() else { return Vec::new() };
-    let Some(Ok(members)) = step.input.value.map(|value| value.members()) else { return Vec::new() };
-
-    let unread = projection.unmapped_of(members).unwrap_or_default();
-    dotted_paths(&unread).iter().map(|path| format!("value.{path}")).collect()
-}
-
 /// Returns the paths of the unread fields in the partly read objects of the key. If a column reads only
 /// `key.a.x` of the key `{"a": {"x": 1, "y": 2}, "b": 3}`, that is `key.a.y`, but not `key.b`.
 fn dropped_in_key<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
+    // An explicit `unknown_fields` decides about these fields.
+    if step.mapping.checks_nested_fields || step.mapping.absent.is_some() {
+        return Vec::new();
+    }
+
     let Some(members) = step.input.key.as_ref().ok().and_then(RecordKey::members) else { return Vec::new() };
     let projection = &step.mapping.key_projection;
 

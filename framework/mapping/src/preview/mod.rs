@@ -2,6 +2,8 @@
 
 pub(crate) mod account;
 pub(crate) mod ambiguous;
+mod cleared;
+mod conditions;
 mod declared_units;
 mod dropped;
 mod envelopes;
@@ -14,5 +16,6 @@ mod merged_keys;
 mod notations;
 mod path_root;
 pub(crate) mod rows;
+mod soft_deletes;
 pub(crate) mod summary;
 mod zones;

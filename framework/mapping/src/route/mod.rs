@@ -3,8 +3,8 @@
 //! [`topic::RecordRouter`] decodes a record and tests the `when` conditions. [`step`] splits the record into
 //! steps for each mapping that takes it. [`records::RecordReader`] then builds the row of each step.
 
-mod beside;
 mod envelopes;
 pub(crate) mod records;
 pub(crate) mod step;
 pub(crate) mod topic;
+pub(crate) mod unread;

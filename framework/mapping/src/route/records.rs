@@ -39,7 +39,7 @@ impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
     ) -> RecordResult {
         let (mut total_size, mut record_size) = (0, None);
         self.router.route(record, &mut |step| {
-            step.check_data_beside_rows()?;
+            step.check_unread_fields()?;
             if step.action == RowAction::Nothing {
                 return Ok(());
             }

@@ -4,8 +4,8 @@ use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record};
 
-use super::topic::TopicRoutes;
-use crate::config::{FieldPath, TruncateAction};
+use super::topic::{TableRoute, TopicRoutes};
+use crate::config::{FieldPath, FilterInput, RecordFilter, TruncateAction};
 use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, JsonNode, RowLocation};
 use crate::decode::error::RecordError;
@@ -47,6 +47,8 @@ pub(crate) struct RoutedValue<'i, 'b, T> {
     pub(crate) key: &'i Result<RecordKey<'b>, RecordError>,
     /// The position of the value, if the record has several.
     pub(crate) nth: Option<usize>,
+    /// The same parts of the record, as a condition reads them.
+    pub(crate) tested: FilterInput<'i, 'b>,
 }
 
 /// One action of one table mapping for a value, such as writing a row.
@@ -74,11 +76,23 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         self.matched.iter().filter_map(|index| Some((*index, topic.sections[*index].mapping()?)))
     }
 
+    /// Returns the condition of the mapping that skips this value, if there is one.
+    pub(crate) fn skip(&self) -> Option<&'i RecordFilter> {
+        match &self.topic.sections[*self.matched.last()?] {
+            TableRoute::Skip(when) => Some(when),
+            TableRoute::Write(_) => None,
+        }
+    }
+
     #[inline]
     pub(super) fn for_each_step(
         &self,
         on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
+        if self.matched.is_empty() {
+            return self.topic.handle_unmatched(self.record, self.value, self.key.as_ref().ok());
+        }
+
         for (position, (section, mapping)) in self.mappings().enumerate() {
             let mut step = |action, element| on_step(&self.step(section, mapping, action, element));
             let reject = |error| Box::new(mapping.reject(self.record, error, None));
@@ -243,13 +257,8 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         value: &Document<'b>,
         path: &[String],
     ) -> RecordResult {
-        let has_rows = || {
-            self.mappings()
-                .filter_map(|(_, other)| other.section.rows.as_ref())
-                .any(|path| matches!(value.json_at(path), Ok(Some(_))))
-        };
-        let outer =
-            self.outer_projection().filter(|_| mapping.unknown != UnknownFieldPolicy::Ignore && !has_rows());
+        let may_be_lost = mapping.unknown != UnknownFieldPolicy::Ignore && self.lacks_paths_of_rows();
+        let outer = self.outer_projection().filter(|_| may_be_lost);
         let unmapped =
             outer.and_then(|outer| outer.unmapped_of(value.members().ok()?).ok()).unwrap_or_default();
         if unmapped.is_empty() {
@@ -265,6 +274,34 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
             names::list(fields.iter().map(String::as_str))
         );
         Err(Box::new(mapping.unknown_field_error(self.record, &unmapped, message)))
+    }
+
+    /// Returns the JSON at a mapping's path in `rows`, unless that path is missing.
+    pub(crate) fn rows_of(&self, mapping: &Mapping<T>) -> Option<&'b str> {
+        Some(self.value?.json_at(mapping.section.rows.as_ref()?).ok()??.raw)
+    }
+
+    pub(super) fn lacks_paths_of_rows(&self) -> bool {
+        self.mappings().all(|(_, mapping)| self.rows_of(mapping).is_none())
+    }
+
+    pub(super) fn has_rows_for(&self, mapping: &Mapping<T>) -> bool {
+        mapping.is_parent() || self.rows_of(mapping).is_some_and(|rows| !json::is_null_or_empty_array(rows))
+    }
+
+    pub(crate) fn has_rows(&self) -> bool {
+        self.mappings().any(|(_, mapping)| self.has_rows_for(mapping))
+    }
+
+    pub(super) fn has_parent(&self) -> bool {
+        self.mappings().any(|(_, mapping)| mapping.is_parent())
+    }
+
+    /// Returns whether the value neither writes nor deletes a row.
+    pub(crate) fn changes_nothing(&self) -> bool {
+        let clears =
+            |(_, mapping): (usize, &Mapping<T>)| mapping.replaces() && self.rows_of(mapping).is_some();
+        self.delete_count == 0 && !self.has_rows() && !self.mappings().any(clears)
     }
 
     /// Returns whether more than one mapping writes this value.
@@ -288,7 +325,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     }
 
     /// Returns the fields of the value that fill the key columns of a mapping whose rows are nested.
-    fn outer_keys<'s>(&'s self, mapping: &'s Mapping<T>) -> impl Iterator<Item = &'s str> {
+    pub(super) fn outer_keys<'s>(&'s self, mapping: &'s Mapping<T>) -> impl Iterator<Item = &'s str> {
         let field = move |column: &usize| mapping.member_for_key(*column, self.value?.names().ok()?).ok()?;
         mapping.outer_keys.iter().filter_map(field)
     }
@@ -298,25 +335,21 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     pub(crate) fn outer_projection(&self) -> Option<Projection> {
         let takes_all =
             |(_, mapping): (usize, &Mapping<T>)| mapping.is_parent() || mapping.stores_whole_value();
-        (!self.mappings().any(takes_all)).then(|| self.read_outside_rows(|_| true))
-    }
+        if self.mappings().any(takes_all) {
+            return None;
+        }
 
-    /// Returns what the conditions, and the mappings whose rows are nested, read of the value. `counts` says
-    /// whether a condition with this path reads all that is below it.
-    pub(super) fn read_outside_rows(&self, counts: impl Fn(&[String]) -> bool) -> Projection {
         let mut outer = Projection::default();
         for (_, mapping) in self.mappings() {
             outer.merge(&mapping.outer_projection);
             self.outer_keys(mapping).for_each(|name| outer.add(&[name.to_owned()]));
         }
         for place in self.topic.conditions() {
-            if let FieldPath::Record(Path::Value(names)) = place
-                && counts(names)
-            {
+            if let FieldPath::Record(Path::Value(names)) = place {
                 outer.add(names);
             }
         }
-        outer
+        Some(outer)
     }
 }
 
@@ -448,7 +481,7 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
         let takes = |(section, other): (usize, &Mapping<T>)| {
             section != self.section
                 && !(own.adds_columns && other.section.adds_columns)
-                && (&other.section.rows, other.section.is_debezium) == (&own.rows, own.is_debezium)
+                && other.has_same_rows(self.mapping)
                 && (other.slot_for(field).is_some()
                     || (other.flattens(field) && !self.mapping.flattens(field))
                     || (matches!(other.unknown, UnknownFieldPolicy::Column(_))

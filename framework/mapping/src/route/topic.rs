@@ -33,6 +33,7 @@ use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::text::{TextDecoder, TextFormat};
 use crate::map::mapping::{Mapping, TombstonePolicy};
+use crate::map::projection::Projection;
 use crate::map::source::ColumnSource;
 use crate::table::column::Table;
 
@@ -57,7 +58,7 @@ impl<T> TableRoute<T> {
 
     /// Returns the condition that a record must match. An empty one matches every record.
     #[inline]
-    fn when(&self) -> &RecordFilter {
+    pub(crate) fn when(&self) -> &RecordFilter {
         match self {
             Self::Write(mapping) => &mapping.section.when,
             Self::Skip(when) => when,
@@ -92,9 +93,21 @@ pub(crate) struct TopicRoutes<T> {
     /// For each section, the index of its table among the write targets of the sink. The entry of a section
     /// that skips is not used.
     pub(crate) targets: Vec<usize>,
+    /// Whether a record can be bad for a field that the check of its rows does not see.
+    pub(super) rejects_unread_fields: bool,
 }
 
 impl<T: Table> TopicRoutes<T> {
+    pub(crate) fn new(sections: Vec<TableRoute<T>>, targets: Vec<usize>) -> Self {
+        let topic = Self { sections, targets, rejects_unread_fields: false };
+        let may_leave_fields = topic.mappings().nth(1).is_some()
+            || topic.filters().any(RecordFilter::reads_value)
+            || topic.mappings().any(|mapping| mapping.outer_projection != Projection::default());
+
+        let rejects_unread_fields = may_leave_fields && topic.mappings().any(Mapping::is_strict);
+        Self { rejects_unread_fields, ..topic }
+    }
+
     /// Returns the mappings that write.
     pub(crate) fn mappings(&self) -> impl Iterator<Item = &Mapping<T>> {
         self.sections.iter().filter_map(TableRoute::mapping)
@@ -107,7 +120,7 @@ impl<T: Table> TopicRoutes<T> {
     }
 
     /// Returns the field paths that any `when` or `delete_when` tests.
-    pub(super) fn conditions(&self) -> impl Iterator<Item = &FieldPath> {
+    pub(crate) fn conditions(&self) -> impl Iterator<Item = &FieldPath> {
         self.filters().flat_map(RecordFilter::field_paths)
     }
 
@@ -116,7 +129,7 @@ impl<T: Table> TopicRoutes<T> {
     }
 
     /// Returns whether any mapping reads the records as Debezium's change events.
-    fn is_debezium(&self) -> bool {
+    pub(super) fn is_debezium(&self) -> bool {
         self.mappings().any(|mapping| mapping.section.is_debezium)
     }
 
@@ -229,29 +242,37 @@ impl<T: Table> TopicRoutes<T> {
     /// Handles a record that no mapping takes. That is an error, unless it is a Debezium record that is not
     /// about a row, such as a heartbeat.
     #[cold]
-    fn handle_unmatched<'b>(
+    pub(super) fn handle_unmatched<'b>(
         &self,
         record: &Record<'_>,
         value: Option<&Document<'b>>,
         key: Option<&RecordKey<'b>>,
     ) -> RecordResult {
-        if self.is_debezium()
-            && value.is_some_and(|value| matches!(ChangeEvent::read(value, key), Ok(ChangeEvent::Other)))
-        {
+        let event = value.filter(|_| self.is_debezium()).and_then(|value| ChangeEvent::read(value, key).ok());
+        if matches!(event, Some(ChangeEvent::Other)) {
             return Ok(());
         }
+        let is_delete =
+            matches!(event, Some(ChangeEvent::Delete(_))) || (self.is_debezium() && value.is_none());
 
         let field_paths = self.sections.iter().flat_map(|section| section.when().field_paths());
         let field_paths: BTreeSet<String> = field_paths.map(ToString::to_string).collect();
-        let otherwise = match value.and_then(|value| change_tool(value.node().raw)) {
+        let advice = match value.and_then(|value| change_tool(value.node().raw)) {
             Some("Canal") => {
-                "Skipping an event of Canal can hide a change, so see docs/guides/other-change-events.md#canal"
+                "Correct the condition, or add a mapping. Skipping an event of Canal can hide a change, so see \
+                 docs/guides/other-change-events.md#canal"
             }
-            _ => "If no other records are needed, a final mapping with mode = \"skip\" drops them all",
+            _ if is_delete => {
+                "It is a delete, which can lack the old values of its row. See \"Filtering change events\" in \
+                 docs/guides/debezium.md"
+            }
+            _ => {
+                "Correct the condition, or add a mapping. If no other records are needed, a final mapping with \
+                 mode = \"skip\" drops them all"
+            }
         };
         let message = format!(
-            "it matches the when condition of no table mapping (they test {}). Correct the condition, or \
-             add a mapping. {otherwise}",
+            "it matches the when condition of no table mapping (they test {}). {advice}",
             names::list(field_paths.iter().map(String::as_str))
         );
         Err(Box::new(RecordError::unknown_record(message).into_bad_record(record)))
@@ -328,6 +349,16 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         record: &Record<'b>,
         on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
+        self.route_values(record, &mut |input| input.for_each_step(on_step))
+    }
+
+    /// Calls `on_value` with each value of a record, even if no mapping takes it. Stops at the first error.
+    #[inline]
+    pub(crate) fn route_values(
+        &mut self,
+        record: &Record<'b>,
+        on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
+    ) -> RecordResult {
         // An unreadable key is an error only for the mappings and conditions that need it.
         let key = self.decode_key(record);
         let decoded = self.decode_value(record);
@@ -336,23 +367,23 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         let value = match &decoded {
             Some(Err(error)) => return self.topic.skip_or_reject(record, &key, error.clone()),
             Some(Ok(value)) if !value.is_null() => value,
-            _tombstone => return self.route_value(record, None, &key, no_index, on_step),
+            _tombstone => return self.route_value(record, None, &key, no_index, on_value),
         };
 
         if self.splits_values && value.starts_with(b'[') {
             return match value.node().elements() {
-                Ok(elements) => self.route_split_values(record, elements, &key, on_step),
+                Ok(elements) => self.route_split_values(record, elements, &key, on_value),
                 Err(error) => self.topic.skip_or_reject(record, &key, error),
             };
         }
 
         // Concatenated objects first fail as invalid JSON, before any step is emitted. They are split only
         // after that failure, so ordinary records pay nothing.
-        match self.route_value(record, Some(value), &key, no_index, on_step) {
+        match self.route_value(record, Some(value), &key, no_index, on_value) {
             Err(bad) if self.splits_values && bad.reason == Reason::InvalidJson => {
                 let objects = json::split_concatenated(value.node().raw).ok_or(bad)?;
                 let objects = objects.into_iter().map(|raw| JsonNode { raw, schema: None }).collect();
-                self.route_split_values(record, objects, &key, on_step)
+                self.route_split_values(record, objects, &key, on_value)
             }
             result => result,
         }
@@ -367,8 +398,17 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     ) -> RecordResult {
         let key = &self.decode_key(record);
         let topic = self.topic;
-        let input =
-            &RoutedValue { topic, matched: &[], delete_count: 0, record, value: None, key, nth: None };
+        let tested = FilterInput { record, value: None, key, is_debezium: self.is_debezium };
+        let input = &RoutedValue {
+            topic,
+            matched: &[],
+            delete_count: 0,
+            record,
+            value: None,
+            key,
+            nth: None,
+            tested,
+        };
 
         for (section, route) in topic.sections.iter().enumerate() {
             let Some(mapping) = route.mapping() else { continue };
@@ -413,7 +453,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         record: &Record<'b>,
         values: Vec<JsonNode<'b>>,
         key: &Result<RecordKey<'b>, RecordError>,
-        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         for (nth, node) in values.into_iter().enumerate() {
             let bytes = node.raw.as_bytes();
@@ -424,12 +464,12 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             let payload =
                 self.value_decoder.open_envelope(bytes).map_err(|error| self.topic.reject(record, error))?;
             let value = payload.unwrap_or_else(|| self.value_decoder.document(node));
-            self.route_value(record, Some(&value), key, Some(nth), on_step)?;
+            self.route_value(record, Some(&value), key, Some(nth), on_value)?;
         }
         Ok(())
     }
 
-    /// Emits the steps of one value, which is `None` for a tombstone. `nth` is the position of the value in
+    /// Finds the mappings that take one value, which is `None` for a tombstone. `nth` is the position of the value in
     /// its record, or `None` if the record was not split.
     fn route_value(
         &mut self,
@@ -437,21 +477,18 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         value: Option<&Document<'b>>,
         key: &Result<RecordKey<'b>, RecordError>,
         nth: Option<usize>,
-        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         let topic = self.topic;
         let input = FilterInput { record, value, key, is_debezium: self.is_debezium };
         let reject = |error| topic.reject(record, error);
 
         self.match_mappings(input).map_err(reject)?;
-        let Some(first_match) = self.matched.first() else {
-            return topic.handle_unmatched(record, value, key.as_ref().ok());
-        };
 
         // A CSV header that no skip mapping has caught must not be written as a row.
         if let Some(text_decoder) = &self.configured_text_decoder
             && let Some(value) = value
-            && topic.sections[*first_match].mapping().is_some()
+            && self.matched.first().is_some_and(|first| topic.sections[*first].mapping().is_some())
         {
             text_decoder.refuse_header(value).map_err(reject)?;
         }
@@ -464,8 +501,16 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             delete_count = self.put_deletes_first(input).map_err(reject)?;
         }
 
-        RoutedValue { topic, matched: &self.matched, delete_count, record, value, key, nth }
-            .for_each_step(on_step)
+        on_value(&RoutedValue {
+            topic,
+            matched: &self.matched,
+            delete_count,
+            record,
+            value,
+            key,
+            nth,
+            tested: input,
+        })
     }
 
     /// Fills `matched` with the mappings that take a value, up to and including the first one that skips it.

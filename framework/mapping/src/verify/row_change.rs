@@ -186,7 +186,7 @@ impl<T: Table> TopicMappings<T> {
         for record in records {
             let mut found = RecordChanges { changes: Vec::with_capacity(1), ..RecordChanges::default() };
             let routed = router.route(record, &mut |step| {
-                found.has_unknown_fields |= step.check_data_beside_rows().is_err();
+                found.has_unknown_fields |= step.check_unread_fields().is_err();
                 if step.action == RowAction::Nothing || step.mapping.absent.is_some() {
                     return Ok(());
                 }

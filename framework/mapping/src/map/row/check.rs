@@ -1,5 +1,5 @@
-//! Checks a row before it is encoded. This is the only place with the rules for unknown fields, keys, nulls
-//! and required columns.
+//! Checks a row before it is encoded. It has the rules for keys, nulls, required columns and the unknown
+//! fields of the row. [`crate::route::unread`] finds the fields that it cannot see.
 
 use std::borrow::Cow;
 

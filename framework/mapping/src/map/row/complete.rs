@@ -106,6 +106,12 @@ impl<'b> RowBuilder<'b> {
                 Some(used_fields) => used_fields.unmapped_of(value.members()?)?,
                 None => Vec::new(),
             };
+
+            // A column for unknown fields still receives an outer field that `exclude` names.
+            let excluded = || step.input.mappings().flat_map(|(_, mapping)| &mapping.section.excluded);
+            if step.mapping.is_strict() {
+                self.outer_unmapped.retain(|(name, _)| !excluded().any(|other| other == name));
+            }
         }
 
         let outer =

@@ -1,0 +1,136 @@
+//! Warns about conditions that take a default value or a missing field for real data, and so delete or drop
+//! the wrong records.
+
+use oncesink_engine::Record;
+use oncesink_engine::internal::path::Path;
+
+use crate::config::{FieldPath, FilterInput, RecordFilter};
+use crate::decode::arena::RecordArena;
+use crate::decode::debezium::ChangeEvent;
+use crate::decode::document::RowLocation;
+use crate::map::mapping::{Mapping, TombstonePolicy};
+use crate::map::messages::NamedWarning;
+use crate::map::unkeyed::PLACEHOLDERS;
+use crate::route::step::RoutedValue;
+use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
+use crate::table::column::Table;
+
+/// The number of records from which a test counts as always met.
+const RECORDS_MIN: usize = 20;
+
+/// Returns whether a topic has a condition that can cause one of these warnings.
+pub(super) fn needs_sample<T: Table>(topic: &TopicRoutes<T>) -> bool {
+    let filters_deletes = topic.sections.iter().any(|section| section.when().reads_value());
+    !existence_tests(topic).is_empty() || (filters_deletes && topic.mappings().any(applies_delete_events))
+}
+
+pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<NamedWarning> {
+    if !needs_sample(topic) {
+        return Vec::new();
+    }
+
+    let arena = RecordArena::default();
+    let mut router = RecordRouter::new(topic, &arena);
+    let mut always_met = existence_tests(topic);
+    let mut has_value = false;
+    let mut hidden = None;
+    for record in records {
+        // Errors are ignored here, because a bad record is reported when it is written.
+        let _ = router.route_values(record, &mut |input| {
+            if input.value.is_some() {
+                has_value = true;
+                always_met.retain(|test| test.is_met_without_data(input.tested));
+                hidden = hidden.take().or_else(|| hidden_delete(topic, input));
+            }
+            Ok(())
+        });
+    }
+
+    let is_proven = has_value && records.len() >= RECORDS_MIN;
+    always_met.iter().filter(|_| is_proven).map(ExistenceTest::warning).chain(hidden).collect()
+}
+
+/// One `exists` of `delete_when` or of a skip mapping.
+struct ExistenceTest<'t> {
+    option: &'static str,
+    path: &'t FieldPath,
+    exists: bool,
+    /// The conditions on that path.
+    filter: RecordFilter,
+}
+
+fn existence_tests<T: Table>(topic: &TopicRoutes<T>) -> Vec<ExistenceTest<'_>> {
+    let filters = topic.sections.iter().filter_map(|section| match section {
+        TableRoute::Write(mapping) => Some(("delete_when", mapping.section.delete_when.as_ref()?)),
+        TableRoute::Skip(when) => Some(("mode = \"skip\"", when)),
+    });
+
+    let mut tests = Vec::new();
+    for (option, filter) in filters {
+        for (path, exists) in filter.existence_tests() {
+            tests.push(ExistenceTest { option, path, exists, filter: filter.only(|other| other == path) });
+        }
+    }
+    tests
+}
+
+impl ExistenceTest<'_> {
+    /// Returns whether a record meets the test only by a default value, or by lacking the field altogether.
+    fn is_met_without_data(&self, input: FilterInput<'_, '_>) -> bool {
+        let is_null = || match (self.path, input.value) {
+            (FieldPath::Record(Path::Value(path)), Some(value)) => matches!(value.json_at(path), Ok(Some(_))),
+            _ => false,
+        };
+        self.filter.fits(input) == Ok(true)
+            && if self.exists { is_blank(input, self.path) } else { !is_null() }
+    }
+
+    fn warning(&self) -> NamedWarning {
+        let Self { option, path, exists, .. } = self;
+        let state = if *exists { "0, false or empty" } else { "missing" };
+        let text = format!(
+            "{option}: {path} is {state} in every sampled record, so each of them meets exists = {exists}. See \
+             \"Conditions\" in docs/guides/filtering-and-routing.md"
+        );
+        NamedWarning { name: format!("{option} {path}"), text }
+    }
+}
+
+fn applies_delete_events<T>(mapping: &Mapping<T>) -> bool {
+    mapping.section.is_debezium && mapping.tombstones == TombstonePolicy::Delete
+}
+
+/// Returns the warning for a flattened delete that a mapping may miss only because the event lacks old values.
+fn hidden_delete<T: Table>(topic: &TopicRoutes<T>, input: &RoutedValue<'_, '_, T>) -> Option<NamedWarning> {
+    let event = ChangeEvent::read(input.value?, input.key.as_ref().ok());
+    if input.mappings().next().is_some()
+        || !matches!(event, Ok(ChangeEvent::Delete(Some(RowLocation::TopLevel))))
+    {
+        return None;
+    }
+
+    let is_unknown =
+        |path: &FieldPath| matches!(path, FieldPath::Record(Path::Value(_))) && is_blank(input.tested, path);
+    let mut mappings = topic.mappings().filter(|mapping| applies_delete_events(mapping));
+    let mapping = mappings
+        .find(|one| one.section.when.only(|path| !is_unknown(path)).fits(input.tested) == Ok(true))?;
+
+    // The condition is that of the mapping, or that of a skip before it.
+    let skips = input.skip().into_iter().flat_map(RecordFilter::field_paths);
+    let path = mapping.section.when.field_paths().chain(skips).find(|path| is_unknown(path))?;
+
+    let table = mapping.table.display();
+    let text = format!(
+        "{table}: no mapping takes a sampled delete event, in which the tested field {path} is missing, null, 0 \
+         or empty. If this table has the deleted row, the row stays. See \"Filtering change events\" in \
+         docs/guides/debezium.md"
+    );
+    Some(NamedWarning { name: format!("filtered deletes of {table}"), text })
+}
+
+/// Returns whether a field is missing or null, or has the default value of its type.
+fn is_blank(input: FilterInput<'_, '_>, path: &FieldPath) -> bool {
+    input
+        .written_at(path)
+        .is_none_or(|text| PLACEHOLDERS.contains(&&*text) || ["", "[]", "{}"].contains(&&*text))
+}

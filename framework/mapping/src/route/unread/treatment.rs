@@ -1,0 +1,125 @@
+//! Decides what happens to an unread field. The first matching line applies:
+//!
+//! | The field | Result |
+//! |---|---|
+//! | A column stores the whole row or value, or all owners ignore unknown fields. | Nothing |
+//! | The check of its row rejects or collects it. | Nothing |
+//! | It has data, and an owner, or a mapping with rows in its object, has an explicit `"error"`. | `Rejected` |
+//! | The check of its row would see it if `unknown_fields` were set. | `LeftOut` |
+//! | It has data, and the mappings that read a part of its object do not all ignore the rest. | `Dropped` |
+
+use super::{Search, starts_with};
+use crate::decode::change_tools::change_tool;
+use crate::decode::document::JsonNode;
+use crate::decode::json;
+use crate::map::mapping::{Mapping, UnknownFieldPolicy};
+use crate::map::projection::Coverage;
+use crate::route::step::RowStep;
+use crate::table::column::Table;
+
+/// What happens to an unread field. Only the last one makes its record bad, and the others cause a warning.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Treatment {
+    /// A column for unknown fields would keep it.
+    LeftOut,
+    /// Only a column of its own would keep it.
+    Dropped,
+    Rejected,
+}
+
+impl<'s, 'b, T: Table> Search<'s, 'b, T> {
+    /// Returns the path and the treatment of the current field, which is unread.
+    pub(super) fn judge(&self, node: JsonNode<'b>) -> Option<(String, Treatment)> {
+        if self.is_stored_whole() || self.owners().all(|(_, owner)| self.ignores(owner)) {
+            return None;
+        }
+
+        let checking =
+            Vec::from_iter(self.owners().filter(|(section, owner)| self.reaches_check(*section, owner)));
+        if checking.iter().any(|(_, owner)| self.is_handled_by(owner)) {
+            return None;
+        }
+
+        let path = self.path.join(".");
+        let is_in_envelope = self.is_in_envelope();
+        let is_lost = holds_data(node) && !is_in_envelope;
+        if is_lost && self.is_rejected() {
+            Some((path, Treatment::Rejected))
+        } else if checking.is_empty() {
+            (is_lost && !self.is_ignored_by_readers()).then_some((path, Treatment::Dropped))
+        } else if self.is_in_row {
+            Some((path, Treatment::LeftOut))
+        } else {
+            (!is_in_envelope).then(|| (format!("value.{path}"), Treatment::LeftOut))
+        }
+    }
+
+    /// The columns of a table that does not exist yet are unknown, so they may store anything.
+    fn is_stored_whole(&self) -> bool {
+        let input = self.step.input;
+        let stores_value = |mapping: &Mapping<T>| mapping.stores_whole_value() && input.has_rows_for(mapping);
+
+        input.mappings().any(|(_, mapping)| mapping.absent.is_some() || stores_value(mapping))
+            || (self.is_in_row && self.owners().any(|(_, owner)| owner.stores_whole_row(false)))
+    }
+
+    /// Redis has no option `unknown_fields`. It ignores single fields, but not a whole record.
+    fn ignores(&self, mapping: &Mapping<T>) -> bool {
+        mapping.unknown == UnknownFieldPolicy::Ignore
+            && (!mapping.is_selection() || self.step.input.has_rows())
+    }
+
+    /// Returns whether an owner's own check sees the field, because it leaves the field to nothing else.
+    fn reaches_check(&self, section: usize, owner: &'s Mapping<T>) -> bool {
+        let input = self.step.input;
+        let is_left_to_others = match self.is_in_row {
+            true => RowStep { section, mapping: owner, ..*self.step }.is_field_used_elsewhere(&self.path[0]),
+            false => self.tested_paths().any(|tested| starts_with(&self.path, tested)),
+        };
+
+        let has_check = self.is_in_row || input.has_rows_for(owner) || input.lacks_paths_of_rows();
+        has_check && !is_left_to_others && owner.unknown != UnknownFieldPolicy::Ignore
+    }
+
+    /// Returns whether an owner's own check rejects or collects a nested or outer field that it sees.
+    fn is_handled_by(&self, owner: &Mapping<T>) -> bool {
+        match self.is_in_row {
+            true => owner.checks_nested_fields || owner.section.adds_columns || owner.flattens(&self.path[0]),
+            false => owner.checks_nested_fields || self.step.input.lacks_paths_of_rows(),
+        }
+    }
+
+    /// Returns whether the search is in the metadata around the row of a change event.
+    fn is_in_envelope(&self) -> bool {
+        let input = self.step.input;
+        let is_event = || input.topic.is_debezium() || change_tool(self.value.node().raw).is_some();
+        self.begins_at_value() && !self.step.mapping.section.is_debezium && input.has_rows() && is_event()
+    }
+
+    fn is_rejected(&self) -> bool {
+        let mappings = || self.step.input.mappings();
+        let has_rows_in_object = |(_, mapping): &(usize, &Mapping<T>)| {
+            let rows = mapping.section.rows.as_deref().unwrap_or_default();
+            self.step.is_at_top() && starts_with(rows, &self.path[..1])
+        };
+
+        self.owners().chain(mappings().filter(has_rows_in_object)).any(|(_, mapping)| mapping.is_strict())
+            && !mappings().any(|(_, mapping)| mapping.stores_whole_value())
+    }
+
+    fn is_ignored_by_readers(&self) -> bool {
+        let mappings = self.step.input.mappings().map(|(_, mapping)| mapping);
+        let readers =
+            Vec::from_iter(mappings.filter(|one| self.coverage_by(one, &self.path[..1]) != Coverage::None));
+        !readers.is_empty() && readers.iter().all(|reader| self.ignores(reader))
+    }
+}
+
+/// Returns whether a field holds data. An empty object does only if its schema declares a record, such as a
+/// member of a `oneof` that has no fields.
+fn holds_data(node: JsonNode<'_>) -> bool {
+    match json::fields(node.raw) {
+        Ok(fields) if fields.is_empty() => node.schema.is_some_and(|schema| schema.fields().is_some()),
+        _ => !json::is_null_or_empty_array(node.raw),
+    }
+}

@@ -1,0 +1,241 @@
+//! `check` and the log warn about cleared columns, misleading conditions and unread fields.
+
+use oncesink_test_support::kafka::Record;
+
+use crate::harness::{Sqlite, TestDatabase, TestPipeline};
+
+const TABLES: &str = "
+    CREATE TABLE t (id integer PRIMARY KEY, a integer, b integer, c integer DEFAULT 0, deleted boolean, rest json);
+    CREATE TABLE other (id integer, n integer)";
+const UPSERT: &str = "table = 't', mode = 'upsert', delete = 'tombstone'";
+
+/// Returns a pipeline whose topic has these values, all with the key 1.
+async fn pipeline_with(values: &[&str]) -> TestPipeline<Sqlite> {
+    let pipeline = TestPipeline::<Sqlite>::create("warnings", 1).await;
+    pipeline.schema.execute(TABLES).await;
+
+    let records = values.iter().map(|value| Record::to(0).key("1").value((*value).to_owned()));
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    pipeline
+}
+
+/// Runs a command with these mappings, and returns its exit code and all of its output.
+async fn run(pipeline: &mut TestPipeline<Sqlite>, mappings: &str, command: &str) -> (i32, String) {
+    pipeline.sink_lines = format!("table = [{mappings}]");
+    let output = pipeline.cli(command).await;
+    (output.code, output.out + &output.err)
+}
+
+/// Returns whether a command, which must succeed, has this warning.
+async fn warns(pipeline: &mut TestPipeline<Sqlite>, mappings: &str, command: &str, warning: &str) -> bool {
+    let (code, text) = run(pipeline, mappings, command).await;
+    assert_eq!(code, 0, "{mappings}: {text}");
+    text.contains(warning)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn members_of_a_oneof_that_clear_each_other_are_reported() {
+    const WARNING: &str = "the objects paid, sent take turns";
+    let paid = r#"{"paid":{"n":1},"sent":null}"#;
+    let sent = r#"{"paid":null,"sent":{"n":2}}"#;
+    let merging = format!("{{ {UPSERT}, columns.a = 'value.paid.n', columns.b = 'value.sent.n' }}");
+
+    let mut pipeline = pipeline_with(&[paid, sent]).await;
+    assert!(warns(&mut pipeline, &merging, "check", WARNING).await);
+
+    let optional_columns = format!(
+        "{{ {UPSERT}, columns.a = {{ from = 'value.paid.n', optional = true }}, \
+         columns.b = {{ from = 'value.sent.n', optional = true }} }}"
+    );
+    for quiet in [optional_columns, merging.replace("mode", "optional = true, mode")] {
+        assert!(!warns(&mut pipeline, &quiet, "check", "take turns").await, "{quiet}");
+    }
+    assert!(warns(&mut pipeline, &merging, "run --until-end", WARNING).await);
+
+    // These objects are independent of each other.
+    let mut pipeline = pipeline_with(&[paid, sent, r#"{"paid":{"n":1},"sent":{"n":2}}"#]).await;
+    assert!(!warns(&mut pipeline, &merging, "check", "take turns").await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn repair_clears_what_a_null_object_has_left_behind() {
+    let mut pipeline = pipeline_with(&[r#"{"o":{"n":1}}"#, r#"{"o":null}"#]).await;
+    let mapping = format!("{{ {UPSERT}, columns.a = 'value.o.n' }}");
+    assert_eq!(run(&mut pipeline, &mapping, "run --until-end").await.0, 0);
+    pipeline.schema.execute("UPDATE t SET a = 1").await;
+
+    let (code, text) = run(&mut pipeline, &mapping, "verify").await;
+    assert_eq!(code, 1, "{text}");
+
+    let folder = tempfile::tempdir().unwrap();
+    let repair = format!("verify --repair --yes --reverse-dir {}", folder.path().display());
+    let (_, text) = run(&mut pipeline, &mapping, &repair).await;
+    assert_eq!(pipeline.schema.number("SELECT count(*) FROM t WHERE a IS NULL").await, 1, "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn optional_mapping_reports_columns_that_no_record_has() {
+    let mut pipeline = pipeline_with(&[r#"{"a":1,"o":{"n":1}}"#, r#"{"deleted":null}"#]).await;
+    let mapping = |options: &str| format!("{{ {UPSERT}, optional = true, {options} }}");
+
+    let unprotected = mapping("exclude = ['o']");
+    assert!(warns(&mut pipeline, &unprotected, "check", "no sampled record has a field for b, rest,").await);
+    let protected = mapping("columns.b = 'value.o.n', columns.rest.optional = false");
+    assert!(!warns(&mut pipeline, &protected, "check", "optional = true writes NULL").await);
+
+    let (code, text) = run(&mut pipeline, &mapping("columns.b = 'value.o.m'"), "check").await;
+    assert!(code == 3 && text.contains("value.o.m is in none of 2 records"), "{text}");
+    let (code, text) =
+        run(&mut pipeline, "{ sql = 'INSERT INTO other VALUES (:a, 1)', optional = true }", "check").await;
+    assert!(code == 2 && text.contains("covers nullable columns"), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn flattened_delete_that_a_filter_may_hide_is_reported() {
+    const WARNING: &str = "no mapping takes a sampled delete event, in which the tested field value.a";
+    const FILTER: &str =
+        "{ table = 't', format = 'debezium', when = { 'value.a' = 5, 'value.__table' = 't' } }";
+    let skipping = format!("{FILTER}, {{ mode = 'skip' }}");
+    let insert = r#"{"id":1,"a":5,"__table":"t","__deleted":"false"}"#;
+
+    for (fields, is_reported) in [
+        (r#""a":null,"__table":"t""#, true),
+        (r#""a":0,"__table":"t""#, true),
+        (r#""__table":"t""#, true),
+        (r#""a":6,"__table":"t""#, false),
+        (r#""__table":"other""#, false),
+    ] {
+        let mut pipeline =
+            pipeline_with(&[insert, &format!(r#"{{"id":1,{fields},"__deleted":"true"}}"#)]).await;
+        assert_eq!(warns(&mut pipeline, &skipping, "check", WARNING).await, is_reported, "{fields}");
+    }
+
+    let mut pipeline = pipeline_with(&[insert, r#"{"id":1,"a":0,"__table":"t","__deleted":"true"}"#]).await;
+    let skipping_first = "{ mode = 'skip', when.'value.a' = 0 }, { table = 't', format = 'debezium' }";
+    assert!(warns(&mut pipeline, skipping_first, "check", WARNING).await);
+
+    let (_, text) = run(&mut pipeline, FILTER, "check").await;
+    assert!(text.contains("It is a delete") && !text.contains("\"skip\""), "{text}");
+
+    assert!(warns(&mut pipeline, &skipping, "run --until-end", WARNING).await);
+    assert_eq!(pipeline.schema.count("t").await, 1, "the delete may belong to another table");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn exists_that_every_record_meets_without_data_is_reported() {
+    const WARNING: &str = "in every sampled record, so each of them meets exists";
+    const VALUE: &str = r#"{"a":0,"b":7,"deleted":false,"rest":null}"#;
+    let deleting = |test: &str| format!("{{ {UPSERT}, delete_when.{test} }}");
+    let skipping = |test: &str| format!("{{ mode = 'skip', when.{test} }}, {{ {UPSERT} }}");
+
+    let mut pipeline = pipeline_with(&[VALUE; 20]).await;
+    for (test, is_reported) in [
+        ("'value.a'.exists = true", true),
+        ("'value.deleted'.exists = true", true),
+        ("'value.misspelled'.exists = false", true),
+        ("'value.b'.exists = true", false),
+        ("'value.rest'.exists = false", false),
+        ("'value.misspelled'.exists = true", false),
+    ] {
+        for mappings in [deleting(test), skipping(test)] {
+            assert_eq!(warns(&mut pipeline, &mappings, "check", WARNING).await, is_reported, "{mappings}");
+        }
+    }
+    assert!(
+        warns(&mut pipeline, &skipping("'value.misspelled'.exists = false"), "run --until-end", WARNING)
+            .await
+    );
+
+    for values in [vec![VALUE; 19], [vec![VALUE; 19], vec![r#"{"a":1}"#]].concat()] {
+        let mut pipeline = pipeline_with(&values).await;
+        assert!(!warns(&mut pipeline, &deleting("'value.a'.exists = true"), "check", WARNING).await);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn own_value_for_the_column_of_a_soft_delete_is_reported() {
+    const WARNING: &str = "only says whether the sink has applied a delete";
+    let mut pipeline = pipeline_with(&[r#"{"a":1,"deleted":true}"#]).await;
+    let mapping =
+        |options: &str| format!("{{ table = 't', mode = 'upsert', delete = 'soft:deleted', {options} }}");
+
+    for (options, is_reported) in [
+        ("unknown_fields = 'merge:rest'", true),
+        ("delete_when.'value.deleted' = false", false),
+        ("exclude = ['deleted']", false),
+        ("unknown_fields = 'ignore'", true),
+    ] {
+        assert_eq!(warns(&mut pipeline, &mapping(options), "check", WARNING).await, is_reported, "{options}");
+    }
+    assert!(warns(&mut pipeline, &mapping("unknown_fields = 'ignore'"), "run --until-end", WARNING).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rest_of_a_partly_read_object_is_reported_or_rejected_until_it_is_excluded() {
+    const WARNING: &str = "the data in o.added is dropped";
+    const BAD: &str = "no column is mapped to \"o.added\"";
+    let mut pipeline = pipeline_with(&[r#"{"id":1,"o":{"n":1,"added":2,"unset":null}}"#]).await;
+
+    for mappings in [
+        "{ table = 'other', when.'value.o.n' = 1, OPTIONS }",
+        "{ table = 'other', when.'value.o'.exists = true, columns.n = 'value.o.n', OPTIONS }",
+        "{ mode = 'skip', when.'value.o.n' = 9 }, { table = 'other', OPTIONS }",
+        "{ table = 't', columns.a = 'value.o.n', OPTIONS }, { table = 'other', columns.n = 'value.o.n' }",
+    ] {
+        for (options, expected) in [
+            ("by_name = true", Some(WARNING)),
+            ("unknown_fields = 'error'", Some(BAD)),
+            ("unknown_fields = 'error', exclude = ['o']", None),
+        ] {
+            let (_, text) = run(&mut pipeline, &mappings.replace("OPTIONS", options), "check").await;
+            let found = Vec::from_iter([WARNING, BAD].into_iter().filter(|message| text.contains(message)));
+            assert_eq!(found, Vec::from_iter(expected), "{mappings} with {options}: {text}");
+        }
+    }
+
+    let collecting = "{ table = 't', when.'value.o.n' = 1, unknown_fields = 'column:rest' }";
+    assert!(warns(&mut pipeline, collecting, "run --until-end", WARNING).await);
+    assert_eq!(pipeline.schema.number("SELECT count(*) FROM t WHERE rest IS NULL").await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn skips_deletes_and_envelopes_have_no_unread_fields() {
+    const STRICT: &str = "unknown_fields = 'error'";
+    let event = r#"{"op":"c","before":null,"after":{"id":1},"source":{"table":"t","lsn":7}}"#;
+    let dms = r#"{"data":{"id":1},"metadata":{"record-type":"data","operation":"insert","table-name":"t"}}"#;
+    let nested = r#"{"id":1,"o":{"n":1,"added":2}}"#;
+
+    for (value, mappings) in [
+        (nested, format!("{{ mode = 'skip', when.'value.o.n' = 1 }}, {{ table = 't', {STRICT} }}")),
+        (nested, format!("{{ {UPSERT}, delete_when.'value.o.n' = 1, {STRICT} }}")),
+        (event, format!("{{ table = 't', format = 'debezium', when.'value.source.table' = 't', {STRICT} }}")),
+        (dms, "{ table = 't', rows = 'value.data', when.'value.metadata'.exists = true }".to_owned()),
+    ] {
+        let mut pipeline = pipeline_with(&[value]).await;
+        let (code, text) = run(&mut pipeline, &mappings, "run --until-end").await;
+        assert!(
+            code == 0 && !text.contains("is dropped") && !text.contains("no column"),
+            "{mappings}: {text}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn exclude_also_covers_a_field_outside_the_rows() {
+    let mut pipeline = pipeline_with(&[r#"{"note":"x","lines":[{"id":1}]}"#]).await;
+
+    for policy in ["by_name = true", "unknown_fields = 'error'"] {
+        let mapping =
+            |options: &str| format!("{{ table = 'other', rows = 'value.lines', {policy}{options} }}");
+        assert!(run(&mut pipeline, &mapping(""), "check").await.1.contains("value.note"), "{policy}");
+        assert!(
+            !warns(&mut pipeline, &mapping(", exclude = ['note']"), "check", "value.note").await,
+            "{policy}"
+        );
+    }
+
+    let collecting =
+        "{ table = 't', rows = 'value.lines', unknown_fields = 'column:rest', exclude = ['note'] }";
+    assert_eq!(run(&mut pipeline, collecting, "run --until-end").await.0, 0);
+    assert_eq!(pipeline.schema.texts("SELECT rest FROM t").await, [r#"{"value.note":"x"}"#]);
+}
