@@ -1,13 +1,15 @@
 //! Validates custom statements, and describes their parameters.
 
 use oncesink_engine::SinkError;
+use oncesink_sql::internal::sink::StepRow;
 use oncesink_sql::plan::capability::Class;
 use oncesink_sql::statement::{NAME, Statement};
 use sqlx::Executor;
 
 use crate::catalog::{ColumnType, Table, committing_procedures};
 use crate::store::Tx;
-use crate::value::{WireType, any};
+use crate::value::WireType;
+use crate::value::any::{self, ValueKind};
 
 /// The type name of the columns that stand for parameters.
 pub(crate) const PARAMETER_TYPE: &str = "(a parameter)";
@@ -36,6 +38,16 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
         table.kinds.push(Some(kind));
     }
     Ok(Table { statement: Some(statement), ..table })
+}
+
+/// Returns the kind of each parameter's value in a row of a custom statement.
+pub(crate) fn kinds(table: &Table, row: StepRow<'_>) -> Vec<ValueKind> {
+    let kind = |column| match (row.cell(column), table.kind(column)) {
+        (None, _) => ValueKind::Null,
+        (Some(cell), Some(ColumnType::Any)) => any::kind(cell),
+        (Some(_), _) => ValueKind::String,
+    };
+    (0..table.columns.len()).map(kind).collect()
 }
 
 /// Returns the type to which a parameter is cast, and the bytes that are bound for it.

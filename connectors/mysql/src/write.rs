@@ -9,6 +9,7 @@ mod forecast;
 mod insert;
 mod locking_join;
 mod preflight;
+mod prepared;
 mod replies;
 mod script;
 mod search;

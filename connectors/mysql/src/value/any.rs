@@ -30,15 +30,36 @@ pub(super) fn encode(raw: &str, form: &ColumnReadOptions, out: &mut Vec<u8>) -> 
     Ok(())
 }
 
+/// The kinds of value that a prepared statement tells apart.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ValueKind {
+    Null,
+    Integer,
+    Decimal,
+    String,
+}
+
+/// Returns the kind of an encoded value.
+pub(crate) fn kind(cell: &[u8]) -> ValueKind {
+    const WHOLE_MAX: usize = 18;
+    match cell.split_first() {
+        Some((&NUMBER, digits)) if digits.len() <= WHOLE_MAX && !digits.contains(&b'.') => ValueKind::Integer,
+        Some((&NUMBER, _)) => ValueKind::Decimal,
+        _ => ValueKind::String,
+    }
+}
+
 /// Returns the SQL type to cast an encoded value to, and its text. Numbers are cast to exact types, because
 /// text or floats would be added as doubles.
 pub(crate) fn typed(cell: &[u8]) -> (String, &[u8]) {
-    const WHOLE_MAX: usize = 18;
-    let Some((&NUMBER, digits)) = cell.split_first() else {
-        return ("CHAR".to_owned(), cell.get(1..).unwrap_or_default());
+    let text = cell.get(1..).unwrap_or_default();
+    let type_name = match kind(cell) {
+        ValueKind::Integer => "SIGNED".to_owned(),
+        ValueKind::Decimal => {
+            let scale = text.iter().rev().position(|digit| *digit == b'.');
+            format!("DECIMAL(65,{})", scale.unwrap_or(0))
+        }
+        ValueKind::Null | ValueKind::String => "CHAR".to_owned(),
     };
-    match digits.iter().rev().position(|digit| *digit == b'.') {
-        None if digits.len() <= WHOLE_MAX => ("SIGNED".to_owned(), digits),
-        scale => (format!("DECIMAL(65,{})", scale.unwrap_or(0)), digits),
-    }
+    (type_name, text)
 }

@@ -27,6 +27,7 @@ use oncesink_sql::statement::Statement;
 
 use super::forecast::{Expected, Forecast};
 use super::preflight::IndexedOperations;
+use super::prepared::PreparedStatements;
 use super::replies::{self, Check, ExpectedReply};
 use super::sql_builder::SqlBuilder;
 use super::{by_key, locking_join};
@@ -64,8 +65,8 @@ pub(super) struct Script<'p> {
     /// The number of inserted rows that are expected to conflict with an existing row. `upsert.rs` adds to
     /// it, and makes its INSERT statements count the actual conflicts in `@oncesink_conflicts`.
     pub(super) expected_conflicts: usize,
-    /// The text of each custom statement that the script prepares. The one at index N is named `oncesink_N`.
-    prepared: Vec<String>,
+    /// The custom statements that are prepared once the commands so far have run.
+    prepared: PreparedStatements,
 }
 
 /// The result of [`Script::run_part`].
@@ -85,7 +86,7 @@ impl<'p> Script<'p> {
             indexed,
             forecast: Forecast::default(),
             expected_conflicts: 0,
-            prepared: Vec::new(),
+            prepared: PreparedStatements::default(),
         }
     }
 
@@ -256,7 +257,10 @@ impl<'p> Script<'p> {
     fn add_custom(&mut self, step: &'p Step<'p>, statement: &Statement) -> Result<(), Failure> {
         let text = custom_sql::text(statement);
         let may_hide_errors = ignored::may_hide(&text);
-        let name = self.prepare(step, text);
+
+        // A search skips the rest of a rejected step, and later steps may rely on this PREPARE. It must
+        // therefore precede the first values.
+        self.prepare(step, &text, step.rows[0]);
 
         let set_variables = |sql: &mut SqlBuilder<'p>, rows: &[StepRow<'p>]| {
             // Nothing reads this NULL. It keeps the SET valid if the statement has no parameters.
@@ -272,6 +276,7 @@ impl<'p> Script<'p> {
         for (chunk, set_command) in self.build(step, &step.rows, CUSTOM_ROWS, &set_variables)? {
             self.add(step, set_command, Check::Nothing);
             for (nth, row) in chunk.iter().enumerate() {
+                let name = self.prepare(step, &text, *row);
                 let check = if statement.needs_row { Check::Matched(row.sources) } else { Check::Nothing };
                 self.add(step, execute_command(&name, statement, nth), check);
 
@@ -285,17 +290,20 @@ impl<'p> Script<'p> {
         Ok(())
     }
 
-    /// Prepares a custom statement unless the script has done so, and returns its name.
-    fn prepare(&mut self, step: &'p Step<'p>, text: String) -> String {
-        let position = self.prepared.iter().position(|prepared| *prepared == text);
-        let name = format!("oncesink_{}", position.unwrap_or(self.prepared.len()));
-        if position.is_none() {
-            // `@oncesink` is a scratch variable. Its value is needed only until PREPARE has read it.
-            let set = format!("SET @oncesink = _utf8mb4 X'{}'", hex::encode(&text));
-            self.add(step, Command::new(set), Check::Nothing);
-            self.add(step, Command::new(format!("PREPARE {name} FROM @oncesink")), Check::Nothing);
-            self.prepared.push(text);
+    /// Prepares a custom statement for the values of a row unless the script has done so, and returns its name.
+    fn prepare(&mut self, step: &'p Step<'p>, text: &str, row: StepRow<'p>) -> String {
+        // MariaDB takes the types from the values of each execution.
+        let kinds =
+            if self.is_mariadb { Vec::new() } else { custom_sql::kinds(&step.table_changes.table, row) };
+        if let Some(name) = self.prepared.find(text, &kinds) {
+            return name;
         }
+
+        // `@oncesink` is a scratch variable. Its value is needed only until PREPARE has read it.
+        let name = self.prepared.add(text, kinds);
+        let set = format!("SET @oncesink = _utf8mb4 X'{}'", hex::encode(text));
+        self.add(step, Command::new(set), Check::Nothing);
+        self.add(step, Command::new(format!("PREPARE {name} FROM @oncesink")), Check::Nothing);
         name
     }
 
