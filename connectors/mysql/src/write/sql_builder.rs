@@ -67,7 +67,17 @@ impl<'p> SqlBuilder<'p> {
         let Some(expression) = self.table_changes.changes.merge().expression(column) else {
             return self.cell(column, row.cell(column));
         };
+
+        let mut occurrence = 0;
         let text = expression.sql(|parameter| {
+            // A null is cast to text, which would make the default beside it text too. Elsewhere the cast
+            // must stay, because many text functions reject a bare NULL as a binary string.
+            let is_bare_null = row.cell(parameter).is_none() && expression.defaults_to_number(occurrence);
+            occurrence += 1;
+            if is_bare_null {
+                return "NULL".to_owned();
+            }
+
             let start = self.command.text.len();
             self.parameter(row, parameter);
             self.command.text.split_off(start)

@@ -18,6 +18,7 @@ pub(crate) use bind::ExpressionBinding;
 pub(crate) use parse::{ParsedExpression, UNSUPPORTED};
 
 use crate::batch::merge::MergeRules;
+use crate::dialect::tokens::is_name_char;
 
 /// The SQL expression of one column, ready to be placed in a statement.
 #[doc(hidden)]
@@ -41,6 +42,23 @@ impl ColumnExpression {
             sql.extend(parameter.map(&mut placeholder));
         }
         sql + ")"
+    }
+
+    /// Returns whether the `nth` occurrence of a parameter is the `:p` of `COALESCE(:p, NUMBER)` or
+    /// `IFNULL(:p, NUMBER)`.
+    pub fn defaults_to_number(&self, nth: usize) -> bool {
+        let Some([(before, _), (after, _)]) = self.pieces.get(nth..nth + 2) else { return false };
+
+        let Some(call) = before.trim_end().strip_suffix('(') else { return false };
+        let function = call.trim_end().rsplit(|c| !is_name_char(c)).next().unwrap_or_default();
+        if !["COALESCE", "IFNULL"].iter().any(|name| name.eq_ignore_ascii_case(function)) {
+            return false;
+        }
+
+        let Some(rest) = after.trim_start().strip_prefix(',') else { return false };
+        let Some((default, _)) = rest.split_once(')') else { return false };
+        // Rust also parses `inf` and `nan`, which would be the names of columns.
+        default.contains(|c: char| c.is_ascii_digit()) && default.trim().parse::<f64>().is_ok()
     }
 
     /// Returns whether the expression is evaluated for rows that have these columns.
@@ -99,5 +117,31 @@ impl MergeRules {
             }
         }
         Cow::Owned(bound)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::dialect::mysql::MYSQL;
+    use crate::statement::Statement;
+
+    #[test]
+    fn only_a_parameter_with_a_literal_number_as_its_default_is_recognized() {
+        for (text, expected) in [
+            ("1 - COALESCE(:a, 0) * :a", &[true, false][..]),
+            ("ifnull ( :a , -1.5e3 ) + Coalesce(:b,.5)", &[true, true]),
+            ("COALESCE(:a, :b, 0)", &[false, false]),
+            ("COALESCE(:a, 0, 'x')", &[false]),
+            ("COALESCE(:a, '0') + COALESCE(:a, inf) + COALESCE(:a, 1 + c1)", &[false; 3]),
+            ("COALESCE(TRIM(:a), 0) + COALESCE(:a + 1, 0)", &[false; 2]),
+            ("my_ifnull(:a, 0) + ROUND(:a, 2)", &[false; 2]),
+        ] {
+            let pieces = Statement::parse(&format!("SELECT {text}"), &MYSQL).unwrap().pieces;
+            let occurrences = 0..pieces.len() - 1;
+            let expression = ColumnExpression { column: 0, parameters: 1..3, pieces };
+            let found = Vec::from_iter(occurrences.map(|nth| expression.defaults_to_number(nth)));
+            assert_eq!(found, expected, "{text}");
+        }
     }
 }
