@@ -7,6 +7,7 @@ use sqlx::postgres::types::Oid;
 use sqlx::{Connection, Either, Executor, Statement as _, TypeInfo};
 
 use crate::catalog::{Table, TypeCatalog};
+use crate::parameter_types::ParameterTypes;
 use crate::statement::single_row;
 use crate::store::Tx;
 use crate::value;
@@ -27,9 +28,11 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
     tx.sql().clear_cached_statements().await?;
     let described = prepared.parameters().and_then(Either::left).unwrap_or_default();
     let oids: Vec<Oid> = described.iter().map(|column_type| column_type.oid().unwrap_or_default()).collect();
+    let has_result = !prepared.columns().is_empty();
+
     let types = TypeCatalog::read(tx, &oids).await?;
     let mut table = Table { name: NAME.to_owned(), ..Table::default() };
-    for ((parameter, described), oid) in statement.parameters.iter().zip(described).zip(oids) {
+    for ((parameter, described), oid) in statement.parameters.iter().zip(described).zip(&oids) {
         let column_type = types.resolve(oid.0, -1);
         table.columns.push(parameter.column(
             &described.name().to_lowercase(),
@@ -37,7 +40,14 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
         ));
         table.types.push(column_type);
     }
-    let sql = block_command(&statement, &table, !prepared.columns().is_empty());
+
+    // PREPARE rejects a CALL, so its types cannot be checked again.
+    if !oids.is_empty() && statement.verb != "CALL" {
+        let oids = oids.iter().map(|oid| oid.0).collect();
+        table.parameter_types.push(ParameterTypes { first_column: 0, sql: text, oids });
+    }
+
+    let sql = block_command(&statement, &table, has_result);
     table.statement = Some(CustomStatement { sql, needs_row: statement.needs_row });
     Ok(table)
 }

@@ -14,6 +14,7 @@ use oncesink_sql::plan::{EqualKeys, RecordPosition, TopicMappings};
 
 use crate::block::{Block, BlockBuilder};
 use crate::catalog::Table;
+use crate::parameter_types::{self, ParameterTypes};
 use crate::parsing;
 use crate::sink::{Run, Step};
 use crate::statement::{self, WriteStatement};
@@ -33,6 +34,8 @@ pub struct EncodedBatch {
     pub(crate) tables: BTreeMap<u32, Arc<Table>>,
     /// The tables for which some request relies on [`Table::omissions`].
     pub(crate) with_omissions: BTreeMap<u32, Arc<Table>>,
+    /// The types for which the parameters of custom statements and expressions were encoded.
+    pub(crate) parameter_types: Vec<ParameterTypes>,
     pub(crate) truncates: Vec<(Arc<Table>, RecordPosition)>,
     /// Whether a statement can fail because the server cannot parse the text of a value.
     pub(crate) may_fail_to_parse: bool,
@@ -95,6 +98,7 @@ impl EncodedBatch {
             requests: Vec::new(),
             tables: tables.map(|table| (table.oid.0, Arc::clone(table))).collect(),
             with_omissions: BTreeMap::new(),
+            parameter_types: parameter_types::used_by(&runs),
             truncates: truncates.collect(),
             may_fail_to_parse: attempt != Attempt::Last && runs.iter().any(parsing::has_parsed_values),
             summary: changes.summary(),

@@ -26,6 +26,7 @@ mod parsing;
 mod statement;
 
 mod custom_sql;
+mod parameter_types;
 mod search;
 #[cfg(feature = "verify")]
 mod verify;

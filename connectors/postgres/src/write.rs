@@ -19,9 +19,9 @@ use sqlx::{Encode, Executor, Row, Type};
 
 use crate::catalog::{self, Table, TableFingerprint};
 use crate::encode::{EncodedBatch, Request};
-use crate::parsing;
 use crate::statement::{BinaryParameter, BoundStatement, StatementReuse, WriteStatement};
 use crate::store::Tx;
+use crate::{parameter_types, parsing};
 
 /// The size of one COPY data message in bytes.
 const SEND_BYTES: usize = 256 * 1024;
@@ -69,9 +69,7 @@ pub(crate) async fn send(tx: &mut Tx, plan: &EncodedBatch, findings: &mut Findin
         };
         sent.map_err(|error| if plan.may_fail_to_parse { parsing::suspect(error) } else { error })?;
     }
-    if plan.tables.is_empty() {
-        return Ok(());
-    }
+
     let now = check_unaltered(tx, plan).await?;
     check_omissions(tx, &plan.with_omissions).await?;
     tx.needs_guard = needs_guard || now.iter().any(|table| table.may_defer);
@@ -200,12 +198,17 @@ fn advice(error: &PgDatabaseError) -> Option<String> {
     error.hint().filter(|_| of_table && !is_raised).map(|hint| format!(". {hint}"))
 }
 
-/// Fails if any table has a different fingerprint now. We hold locks that block ALTER by this point, so these
-/// are the definitions by which the server has read our bytes.
+/// Fails if any parameter has a different type now, or any table a different fingerprint. We hold locks that
+/// block ALTER by this point, so these are the definitions by which the server has read our bytes.
 pub(crate) async fn check_unaltered(
     tx: &mut Tx,
     plan: &EncodedBatch,
 ) -> Result<Vec<TableFingerprint>, SinkError> {
+    parameter_types::check(tx, &plan.parameter_types).await?;
+    if plan.tables.is_empty() {
+        return Ok(Vec::new());
+    }
+
     let oids: Vec<Oid> = plan.tables.keys().copied().map(Oid).collect();
     let now = catalog::fingerprints(tx, &oids).await?;
     match plan.tables.values().find(|table| !now.iter().any(|present| present.is(table))) {

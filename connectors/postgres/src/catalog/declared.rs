@@ -14,6 +14,11 @@ pub(crate) const TABLE_FACTORY: TableFactory<Table> = TableFactory { dialect: &P
 
 fn extended(table: &Table, more: Table) -> Table {
     let mut table = table.clone();
+    for mut types in more.parameter_types {
+        types.first_column += table.columns.len();
+        table.parameter_types.push(types);
+    }
+
     table.columns.extend(more.columns);
     table.types.extend(more.types);
     table

@@ -57,6 +57,7 @@ pub(crate) use triggers::with_user_triggers;
 pub(crate) use types::{ColumnType, TextCast, TypeCatalog};
 pub(crate) use user_code::{may_run_queries, runs_user_code};
 
+use crate::parameter_types::ParameterTypes;
 use crate::value;
 
 /// Lists the supported column types with the values that they accept, for the test of the documentation. The
@@ -94,6 +95,8 @@ pub struct Table {
     pub(crate) fingerprint: String,
     /// Set if this describes a custom statement from the configuration instead of a table.
     pub(crate) statement: Option<crate::custom_sql::CustomStatement>,
+    /// The types on which the parameter columns rely, for the custom statement or for each expression.
+    pub(crate) parameter_types: Vec<ParameterTypes>,
 
     // The columns.
     /// All columns that have not been dropped, in the table's order.
