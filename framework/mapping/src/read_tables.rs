@@ -54,6 +54,11 @@ impl<D: Database> TableCache<D> {
         Ok(table)
     }
 
+    /// Returns whether a definition was read from the catalog this time.
+    pub(crate) fn is_fresh(&self, table: &Arc<D::Table>) -> bool {
+        self.fresh.iter().any(|fresh| Arc::ptr_eq(fresh, table))
+    }
+
     fn same(&self, table: &D::Table) -> Option<Arc<D::Table>> {
         self.fresh.iter().find(|fresh| D::is_same(fresh, table)).cloned()
     }

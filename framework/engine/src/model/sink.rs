@@ -6,6 +6,7 @@
 //! | Purpose | Methods |
 //! |---|---|
 //! | Prepare a write | `open_more`, `encode` |
+//! | Notice a new primary key | `check_default_keys` |
 //! | Choose the kind of transaction | `statements`, `may_commit`, `isolation` |
 //! | Avoid duplicates at a first start | `holds_rows`, `can_start_over` |
 //! | Describe the target to operators | `target_tables`, `origin`, `table_warnings` |
@@ -17,7 +18,7 @@
 //! A topic's *target* receives its rows, and is usually a table. A *managed* table is one that the sink may
 //! create or extend. A *dead letter* is a bad record that was saved instead of written.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use async_trait::async_trait;
 use serde::de::DeserializeOwned;
@@ -217,6 +218,18 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     async fn can_start_over(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
         let _ = (tx, topic);
         Ok(false)
+    }
+
+    /// Compares the primary keys that this newly opened instance uses by default with the `earlier` ones, and
+    /// records them there. `earlier` has the key columns by table name, and is shared by all instances that a
+    /// process opens for one sink.
+    ///
+    /// # Errors
+    /// Fails if the instance must not be used.
+    #[doc(hidden)]
+    fn check_default_keys(&self, earlier: &mut BTreeMap<String, Vec<String>>) -> Result<(), crate::Failure> {
+        let _ = earlier;
+        Ok(())
     }
 
     /// Returns the SQL tables that a topic is written to, if `verify` can compare them.

@@ -10,6 +10,7 @@
 mod bypassed_triggers;
 mod changes;
 mod database;
+mod default_keys;
 mod duplicates;
 mod guards;
 mod leading_zeros;
@@ -23,8 +24,9 @@ mod search;
 mod shared_upserts;
 mod steps;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink_engine::internal::tables::{TableWarning, TargetTable};
@@ -63,6 +65,9 @@ pub struct TableSink<D: Database, C = Config> {
     mappings: TopicMappings<D::Table>,
     /// The table definitions that were read, for reuse when the sink is opened for further topics.
     tables: TableCache<D>,
+    /// The tables whose primary key is the key of a mapping that names none. Reused definitions are left out,
+    /// because they can be older than those that another writer has read.
+    default_key_tables: Vec<Arc<D::Table>>,
     /// Whether the sink runs only its own SQL, or also SQL from the configuration.
     statements: Statements,
     /// Whether a configured statement calls a stored procedure, which could commit the transaction.
@@ -77,6 +82,7 @@ impl<D: Database, C> TableSink<D, C> {
         Self {
             mappings,
             tables: TableCache::new(),
+            default_key_tables: Vec::new(),
             statements: Statements::Known,
             calls_procedure: false,
             options: PhantomData,
@@ -246,6 +252,10 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
         mappings.iter().any(|mapping| mapping.doubles() || mapping.may_double())
     }
 
+    fn check_default_keys(&self, earlier: &mut BTreeMap<String, Vec<String>>) -> Result<(), Failure> {
+        self.default_key_tables.iter().try_for_each(|table| default_keys::check(&**table, earlier))
+    }
+
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
         self.mappings.target_tables(topic)
     }
@@ -294,7 +304,7 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
         let foreseen = self.mappings.foresee(records)?;
         Ok(foreseen.map(|Foreseen { alterations, sink }| Foreseen {
             alterations,
-            sink: Self { mappings: sink, tables: TableCache::new(), ..*self },
+            sink: Self { mappings: sink, tables: TableCache::new(), default_key_tables: Vec::new(), ..*self },
         }))
     }
 

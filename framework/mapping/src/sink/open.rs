@@ -64,7 +64,13 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                         sections.push(D::TABLE_FACTORY.map_absent_table(section, vacant).map_err(wrong)?);
                         continue;
                     }
-                    sink.tables.get(tx, (name.clone(), table), &section, before(topic)).await?
+
+                    let table = sink.tables.get(tx, (name.clone(), table), &section, before(topic)).await?;
+                    let has_default_key = section.config.key.is_empty() && section.config.mode.folds();
+                    if has_default_key && sink.tables.is_fresh(&table) {
+                        sink.default_key_tables.push(Arc::clone(&table));
+                    }
+                    table
                 };
 
                 let mut expressions = Vec::new();

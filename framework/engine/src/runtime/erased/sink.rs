@@ -1,9 +1,9 @@
 //! A [`Sink`] whose concrete type is hidden.
 
 use std::any::Any;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
 use serde::{Deserialize, Deserializer};
@@ -20,12 +20,19 @@ use crate::model::sink::{Isolation, Sink, Statements};
 use crate::model::store::Store;
 use crate::model::tables::{Foreseen, Managed, TableAlteration, TableWarning, TargetTable};
 
+/// The argument of [`Sink::check_default_keys`].
+type DefaultKeys = BTreeMap<String, Vec<String>>;
+
 /// The configuration of any sink. It knows the type of the sink, and so it can open one.
 pub(crate) struct ErasedConfig(Box<dyn SinkOpener>);
 
 impl ErasedConfig {
-    pub(super) fn new<S: Store, K: Sink<S>>(config: K::Config, calls: Arc<CallSupervisor>) -> Self {
-        Self(Box::new(TypedConfig::<S, K> { config, calls }))
+    pub(super) fn new<S: Store, K: Sink<S>>(
+        config: K::Config,
+        calls: Arc<CallSupervisor>,
+        default_keys: Arc<Mutex<DefaultKeys>>,
+    ) -> Self {
+        Self(Box::new(TypedConfig::<S, K> { config, calls, default_keys }))
     }
 }
 
@@ -50,6 +57,7 @@ trait SinkOpener: Send {
 struct TypedConfig<S: Store, K: Sink<S>> {
     config: K::Config,
     calls: Arc<CallSupervisor>,
+    default_keys: Arc<Mutex<DefaultKeys>>,
 }
 
 #[async_trait]
@@ -61,10 +69,12 @@ impl<S: Store, K: Sink<S>> SinkOpener for TypedConfig<S, K> {
         tx: &mut ErasedHandle,
     ) -> Result<ErasedSink, SinkError> {
         let opened = match before {
-            Some(before) => before.get::<S, K>().open_more(self.config, topics, tx.get_mut()).await,
-            None => K::open(self.config, topics, tx.get_mut()).await,
+            Some(before) => before.get::<S, K>().open_more(self.config, topics, tx.get_mut()).await?,
+            None => K::open(self.config, topics, tx.get_mut()).await?,
         };
-        Ok(ErasedSink::new(opened?, self.calls))
+
+        opened.check_default_keys(&mut self.default_keys.lock().unwrap_or_else(PoisonError::into_inner))?;
+        Ok(ErasedSink::new(opened, self.calls))
     }
 }
 
@@ -93,6 +103,7 @@ trait OpenSink: Any + Send + Sync {
     fn infers_rows(&self, topic: &str) -> bool;
     fn can_duplicate(&self, topic: &str) -> bool;
     async fn can_start_over(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
+    fn check_default_keys(&self, earlier: &mut DefaultKeys) -> Result<(), Failure>;
     fn target_tables(&self, topic: &str) -> Vec<TargetTable>;
     fn origin(&self, topic: &str) -> Option<Origin>;
     fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError>;
@@ -147,6 +158,10 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
 
     async fn can_start_over(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
         self.sink.can_start_over(tx.get_mut(), topic).await
+    }
+
+    fn check_default_keys(&self, earlier: &mut DefaultKeys) -> Result<(), Failure> {
+        self.sink.check_default_keys(earlier)
     }
 
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
@@ -277,6 +292,10 @@ impl Sink<ErasedStore> for ErasedSink {
 
     async fn can_start_over(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
         self.0.can_start_over(tx, topic).await
+    }
+
+    fn check_default_keys(&self, earlier: &mut DefaultKeys) -> Result<(), Failure> {
+        self.0.check_default_keys(earlier)
     }
 
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
