@@ -19,6 +19,11 @@ pub(crate) static FINGERPRINTS: LazyLock<String> = LazyLock::new(|| query("$1::o
 /// function. Setting a default rewrites the column's row in `pg_attribute`, and replacing a trigger's
 /// function rewrites its row in `pg_proc`. Another partition with the same triggers changes nothing.
 ///
+/// Unique indexes, collations and cascading foreign keys decide which rows a key selects, and in which order
+/// they must be written. An index counts by its definition, because REINDEX CONCURRENTLY changes its OID, and
+/// the text positions in its expressions. Printing those as SQL would depend on the session's settings. A
+/// foreign key has a copy for each partition that it refers to, and those are left out.
+///
 /// Every transaction runs this query. The inner SELECT hides the number of tables from the planner. Otherwise
 /// the server would plan the query each time, which costs more than the rest of a small transaction. LATERAL
 /// makes the cached plan use the indexes.
@@ -40,14 +45,20 @@ const QUERY: &str = "
                               || (SELECT COALESCE(min(l.oid)::text, '') FROM pg_catalog.pg_class l
                                    WHERE l.oid = ANY (tree.oids) AND (l.relkind = 'f' OR l.relpersistence <> 'p'))
                          FROM (SELECT @partitions AS oids OFFSET 0) tree)
-                  ELSE '' END
-               || string_agg(format(' %s %I %s %s %s %s%s %s', a.attnum, a.attname, a.atttypid, a.atttypmod, a.attnotnull, a.attgenerated,
+                      || ARRAY(SELECT format('%s %s %s%s', k.confrelid, k.conkey, k.confdeltype, k.confupdtype) FROM pg_catalog.pg_constraint k
+                                WHERE k.conrelid = c.oid AND k.contype = 'f' AND (k.conparentid = 0 OR c.relispartition)
+                                  AND (k.confdeltype IN ('c', 'n', 'd') OR k.confupdtype IN ('c', 'n', 'd')) ORDER BY 1)::text
+                  ELSE '{}' END
+               || ARRAY(SELECT DISTINCT format('%s/%s %s %s%s %s', i.indkey, i.indnkeyatts, i.indcollation, i.indisprimary, i.indimmediate,
+                                               regexp_replace(concat(i.indexprs, '/', i.indpred), ':location -?[0-9]+', '', 'g'))
+                          FROM pg_catalog.pg_index i WHERE i.indrelid = c.oid AND i.indisunique AND i.indisvalid ORDER BY 1)::text
+               || string_agg(format(' %s %I %s %s %s %s %s%s %s', a.attnum, a.attname, a.atttypid, a.atttypmod, a.attcollation, a.attnotnull, a.attgenerated,
                                             a.attidentity, CASE WHEN a.atthasdef THEN a.xmin END), '' ORDER BY a.attnum) AS fingerprint
       FROM pg_catalog.pg_class c
       JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
       JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
      WHERE c.oid = t.oid
-     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relhastriggers, c.relkind, c.relchecks, n.nspname, may_defer) f";
+     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relhastriggers, c.relkind, c.relispartition, c.relchecks, n.nspname, may_defer) f";
 
 /// Returns the query for the fingerprints of the tables in an array of OIDs.
 pub(super) fn query(tables: &str) -> String {

@@ -91,7 +91,7 @@ pub struct Table {
     pub(crate) schema: String,
     pub(crate) name: String,
     /// A string that changes when the table is altered. It includes the table's OID, and each column's name,
-    /// type, modifier, nullability and generation.
+    /// type, modifier, collation, nullability and generation.
     pub(crate) fingerprint: String,
     /// Set if this describes a custom statement from the configuration instead of a table.
     pub(crate) statement: Option<crate::custom_sql::CustomStatement>,
