@@ -4,6 +4,7 @@
 use oncesink_sql::internal::definition;
 use oncesink_sql::internal::dialect::{ColumnAttributes, MYSQL};
 
+use super::unique::exact_collation;
 use super::{Collation, ColumnType, Table};
 
 /// Returns no attributes for a table that was only declared in a file.
@@ -33,7 +34,8 @@ pub(super) fn of(table: &Table, column: usize) -> ColumnAttributes {
             present.charset == "utf8mb4" || present.name == format!("{}_bin", present.charset);
 
         attributes.changes_keys = is_unique && !has_equivalent;
-        let collation = if attributes.changes_keys { "utf8mb4_bin" } else { closest_collation(present) };
+        let collation =
+            if attributes.changes_keys { exact_collation(table) } else { closest_collation(present) };
         attributes.collation = Some(collation.to_owned());
     }
     attributes.others =

@@ -104,6 +104,7 @@ pub struct Table {
     pub(crate) server_zone: Option<String>,
     /// The time zone of our session, unless it is UTC.
     pub(crate) session_zone: Option<SessionZone>,
+    pub(crate) is_mariadb: bool,
     /// Whether the server truncates the fractions of a second that other clients send, as MariaDB does.
     pub(crate) truncates_times: bool,
     /// Set if this describes a custom statement from the configuration instead of a table.

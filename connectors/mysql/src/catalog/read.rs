@@ -143,6 +143,7 @@ pub(crate) async fn read(
         schema: text(&relation, "db")?.unwrap_or(schema),
         name: text(&relation, "name")?.unwrap_or_default(),
         server_zone: session.zone.clone(),
+        is_mariadb: tx.server().is_mariadb,
         truncates_times: tx.server().is_mariadb,
         ..Table::default()
     };

@@ -66,6 +66,12 @@ pub(super) fn unsearchable(table: &Table) -> Vec<String> {
     table.unique.iter().filter(is_unsearchable).map(|index| index.name.clone()).collect()
 }
 
+/// Returns the collation under which all different texts are different keys. `utf8mb4_bin` is not, because it
+/// ignores trailing spaces.
+pub(super) fn exact_collation(table: &Table) -> &'static str {
+    if table.is_mariadb { "utf8mb4_nopad_bin" } else { "utf8mb4_0900_bin" }
+}
+
 pub(super) fn check_key(table: &Table, key: &[usize]) -> Result<(), String> {
     let display = plan::Table::display(table);
     for index in key {
@@ -73,8 +79,10 @@ pub(super) fn check_key(table: &Table, key: &[usize]) -> Result<(), String> {
         if table.kind(*index).is_some_and(ColumnType::has_unknown_collation) {
             return Err(format!(
                 "key column {display}.{} is {} with a collation that this version does not know, so \
-                 different values may compare as equal. Use another collation, for instance utf8mb4_bin",
-                column.name, column.type_name
+                 different values may compare as equal. Use another collation, for instance {}",
+                column.name,
+                column.type_name,
+                exact_collation(table)
             ));
         }
     }

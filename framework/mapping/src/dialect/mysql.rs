@@ -102,8 +102,8 @@ fn widening_statement(change: &ColumnChange<'_>) -> Result<String, String> {
     if change.attributes.changes_keys {
         return Err(format!(
             "choose a collation of utf8mb4 for this unique column. None compares exactly like its present one, and \
-             some treat different emoji or accented letters as one key. This one also keeps upper and lower case \
-             apart: {statement}"
+             some treat different emoji or accented letters as one key. This one also keeps keys apart that \
+             differ in case or trailing spaces: {statement}"
         ));
     }
     Ok(statement)
