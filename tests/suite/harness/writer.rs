@@ -66,6 +66,8 @@ pub(crate) struct Writer {
     next_offsets: BTreeMap<TopicPartition, i64>,
     /// Why the first transaction of the latest batch failed, if it did.
     pub(crate) first_failure: Option<String>,
+    /// Whether a batch is tried again with a newly opened sink after a table was altered, as in the engine.
+    pub(crate) follows_migrations: bool,
 }
 
 impl Writer {
@@ -92,7 +94,8 @@ impl Writer {
             Claimed::<_, oncesink_postgres::TableSink<Mappings>>::boxed(store, &group, settings).await
         };
 
-        let mut writer = Self { connector, next_offsets: BTreeMap::new(), first_failure: None };
+        let mut writer =
+            Self { connector, next_offsets: BTreeMap::new(), first_failure: None, follows_migrations: false };
         // A transaction without records opens the sink for all topics.
         let places = settings.topics.iter().map(|topic| TopicPartition::new(topic.as_str(), 0));
         writer.commit(places.map(|place| SliceBuilder::new(place, 0))).await?;
@@ -137,6 +140,12 @@ impl Writer {
                 TransactionOutcome::Committed(_) => {
                     committed.push(parts);
                     continue;
+                }
+                TransactionOutcome::RolledBack(failure)
+                    if failure.class == Class::StaleCatalog && self.follows_migrations && !is_suspected =>
+                {
+                    self.first_failure = Some(failure.to_string());
+                    (is_suspected, reread) = (true, true);
                 }
                 TransactionOutcome::RolledBack(failure)
                     if failure.class != Class::BadRecord && !violates_policy(&failure.message) =>
