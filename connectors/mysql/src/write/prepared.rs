@@ -41,3 +41,26 @@ impl PreparedStatements {
         name
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn a_statement_beyond_the_limit_replaces_the_one_that_was_unused_for_longest() {
+        let mut prepared = PreparedStatements::default();
+        let frequent = prepared.add("frequent", vec![ValueKind::Null]);
+
+        let mut names = BTreeSet::from([frequent.clone()]);
+        for nth in 0..100 {
+            names.insert(prepared.add(&nth.to_string(), Vec::new()));
+            assert_eq!(prepared.find("frequent", &[ValueKind::Null]).as_ref(), Some(&frequent));
+        }
+
+        assert_eq!(names.len(), 16);
+        assert_eq!(prepared.find("0", &[]), None);
+        assert_eq!(prepared.find("frequent", &[ValueKind::String]), None);
+    }
+}
