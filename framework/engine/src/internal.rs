@@ -137,7 +137,7 @@ pub mod store {
 
 pub mod tables {
     pub use crate::model::tables::{
-        CONNECTOR_EVENT, DEFAULT_HANDLER_TARGET, GroupTargetTable, TableOwners, TableWarning, TargetTable,
-        target_tables,
+        CONNECTOR_EVENT, DEFAULT_HANDLER_TARGET, GroupTargetTable, OtherGroupOffset, TableOwners,
+        TableWarning, TargetTable, target_tables,
     };
 }

@@ -147,7 +147,7 @@ async fn report_startup(
         report.checks.push(CheckFinding::new("start", &sink.name, Ok(message)));
     }
 
-    for (topic, message) in startup.expired_history {
+    for (topic, message) in startup.expired_history.into_iter().chain(startup.possibly_moved) {
         report.checks.push(CheckFinding::warning("topic", &*topic, message));
     }
 

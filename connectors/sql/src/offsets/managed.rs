@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncesink_engine::internal::store::events::{EventKind, TableAccess};
-use oncesink_engine::internal::tables::{GroupTargetTable, TableOwners, TargetTable};
+use oncesink_engine::internal::tables::{GroupTargetTable, OtherGroupOffset, TableOwners, TargetTable};
 use oncesink_engine::position::Interval;
 use oncesink_engine::tables::{Managed, TableAlteration, Tables};
 use oncesink_engine::{Failure, TopicPartition};
@@ -75,6 +75,10 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
 
     async fn other_writer(&self, topic: &str, target: &str) -> Result<Option<String>, Failure> {
         table_owners::other_writer(self.0, topic, target).await
+    }
+
+    async fn other_offsets(&self, topics: &BTreeSet<Arc<str>>) -> Result<Vec<OtherGroupOffset>, Failure> {
+        table_owners::other_offsets(self.0, topics).await
     }
 
     async fn connector(&self) -> Result<Option<String>, Failure> {

@@ -1,10 +1,11 @@
 //! Reads and records which consumer group has filled which table, for topics that several groups read.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use oncesink_engine::internal::store::StoredSinkName;
 use oncesink_engine::internal::store::events::{Event, EventKind};
-use oncesink_engine::internal::tables::{GroupTargetTable, TableOwners};
+use oncesink_engine::internal::store::{StoredIdentity, StoredSinkName};
+use oncesink_engine::internal::tables::{GroupTargetTable, OtherGroupOffset, TableOwners};
 use oncesink_engine::position::Interval;
 use oncesink_engine::{Failure, TopicPartition};
 
@@ -46,6 +47,47 @@ pub(super) async fn other_writer<S: SqlStore>(
         other.sink.as_deref().and_then(StoredSinkName::parse).is_some_and(|sink| sink.has_table(target))
     };
     Ok(others.into_iter().find(has_target).map(|other| other.group))
+}
+
+/// See [`Tables::other_offsets`](oncesink_engine::tables::Tables::other_offsets).
+pub(super) async fn other_offsets<S: SqlStore>(
+    store: &S,
+    topics: &BTreeSet<Arc<str>>,
+) -> Result<Vec<OtherGroupOffset>, Failure> {
+    const OUR_TOPICS: &str = "SELECT topic FROM @offsets@ WHERE consumer_group = $1";
+    let mut transaction = store.begin_read().await?;
+
+    let query = format!(
+        "SELECT consumer_group, topic, partition_id, last_offset, topic_id, cluster_id, sink FROM @offsets@
+         WHERE last_offset > 0 AND topic NOT IN ({OUR_TOPICS})"
+    );
+    let mut others = Vec::new();
+    for row in transaction.fetch(&query, &[store.group().into()]).await? {
+        let identity = StoredIdentity::new(row.partition(1)?, row.maybe_text(5)?, row.maybe_text(6)?);
+        others.push(OtherGroupOffset::new(row.text(0)?, identity, row.maybe_text(4)?, row.int(3)?));
+    }
+    others.retain(|other| topics.contains(&other.row.place.topic));
+
+    if !others.is_empty() {
+        let query = format!("SELECT DISTINCT consumer_group FROM @offsets@ WHERE topic IN ({OUR_TOPICS})");
+        let rows = transaction.fetch(&query, &[store.group().into()]).await?;
+        let sharing: BTreeSet<String> = rows.iter().map(|row| row.text(0)).collect::<Result<_, _>>()?;
+
+        let declarations = EventQuery::of(&[EventKind::TableAccess]).read(&mut transaction).await?;
+        for other in &mut others {
+            other.shares_topics = sharing.contains(&other.group);
+            for logged in declarations.iter().filter(|logged| logged.place.topic == other.row.place.topic) {
+                if let Event::TableAccess(access) = &logged.event
+                    && logged.group == other.group
+                {
+                    other.access.push(access.clone());
+                }
+            }
+        }
+    }
+
+    store.finish(transaction).await?;
+    Ok(others)
 }
 
 /// See [`Tables::earlier_readers`](oncesink_engine::tables::Tables::earlier_readers).

@@ -15,8 +15,8 @@ use async_trait::async_trait;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
-use crate::model::store::Store;
 use crate::model::store::events::{EventKind, TableAccess};
+use crate::model::store::{Store, StoredIdentity};
 use crate::{Class, Failure, command_hints};
 
 #[doc(hidden)]
@@ -100,6 +100,14 @@ pub trait Tables: Send + Sync {
         Ok(None)
     }
 
+    /// Returns the offsets above 0 that other consumer groups have in those of the `topics` in which this group
+    /// has none.
+    #[doc(hidden)]
+    async fn other_offsets(&self, topics: &BTreeSet<Arc<str>>) -> Result<Vec<OtherGroupOffset>, Failure> {
+        let _ = topics;
+        Ok(Vec::new())
+    }
+
     /// Returns the reason of the group's latest [`CONNECTOR_EVENT`].
     #[doc(hidden)]
     async fn connector(&self) -> Result<Option<String>, Failure> {
@@ -145,6 +153,8 @@ pub struct TargetTable {
     pub sql: Option<String>,
     /// Whether the sink by default refuses its first start if the table has rows.
     pub must_start_empty: bool,
+    /// Whether writing a record a second time can duplicate its effect.
+    pub can_duplicate: bool,
     /// What the records can do to the rows.
     pub access: TableAccess,
 }
@@ -152,7 +162,29 @@ pub struct TargetTable {
 impl TargetTable {
     /// Returns a table with these fields, whose rows the sink may change.
     pub fn new(name: String, sql: Option<String>, must_start_empty: bool) -> Self {
-        Self { access: TableAccess::Changes(name.clone()), name, sql, must_start_empty }
+        let access = TableAccess::Changes(name.clone());
+        Self { name, sql, must_start_empty, can_duplicate: must_start_empty, access }
+    }
+}
+
+/// The stored offset of another consumer group, and what is known about that group's writes.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct OtherGroupOffset {
+    pub group: String,
+    pub row: StoredIdentity,
+    pub topic_id: Option<String>,
+    pub offset: i64,
+    /// What the group has declared for the topic.
+    pub access: Vec<TableAccess>,
+    /// Whether both groups have offsets in some other topic.
+    pub shares_topics: bool,
+}
+
+impl OtherGroupOffset {
+    pub fn new(group: String, row: StoredIdentity, topic_id: Option<String>, offset: i64) -> Self {
+        Self { group, row, topic_id, offset, access: Vec::new(), shares_topics: false }
     }
 }
 

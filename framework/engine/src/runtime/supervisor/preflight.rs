@@ -23,6 +23,7 @@ mod expired_history;
 mod filled_targets;
 mod first_start;
 mod matches;
+mod moved_topics;
 mod new_targets;
 mod other_groups;
 mod registration;
@@ -41,6 +42,7 @@ use self::copied_topics::CopyCheck;
 pub(crate) use self::emptied::{EmptyTargetCheck, empty_target_check};
 use self::filled_targets::refuse_filled_targets;
 use self::matches::{MatchedTopic, PatternMatches};
+use self::moved_topics::MoveCheck;
 pub(crate) use self::new_targets::check_new_targets;
 use self::steps::{ClusterFacts, StartupChecks};
 use self::table_facts::record_table_facts;
@@ -96,6 +98,9 @@ pub struct StartupCheckReport {
     /// A warning for each new topic that has lost records which another consumer group has written.
     #[doc(hidden)]
     pub expired_history: BTreeMap<Arc<str>, String>,
+    /// A warning for each new topic that the custom SQL of another group may have written to the same tables.
+    #[doc(hidden)]
+    pub possibly_moved: BTreeMap<Arc<str>, String>,
 
     // The running sink continues to use this state of the checks.
     pub(crate) handover: HandoverGuard,
@@ -185,7 +190,7 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
     let identity = checks.take_possession_and_identify(&cluster.id).await?;
     checks.log_guarantee(&opened.topic_targets, &offsets_table, cluster.named.topic_id_support);
 
-    let CheckedHandover { handover, findings, inherited_tables, without_offsets } =
+    let CheckedHandover { handover, findings, inherited_tables, without_offsets, possibly_moved } =
         refuse_unsafe_start::<S, K>(&checks, &opened, &topics, &identity).await?;
 
     // Look for problems in the tables, in sampled records and in the history of the topics.
@@ -226,6 +231,7 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
         mirror: if settings.mirror_offsets { findings.mirror } else { None },
         left_out: topics.left_out,
         expired_history,
+        possibly_moved,
         handover,
         claimed_topics,
         topics_without_id: TopicSet::default(),
@@ -283,6 +289,8 @@ struct CheckedHandover {
     inherited_tables: InheritedTables,
     /// The topics that wait for a position, or that start over although they have mirrored offsets.
     without_offsets: HeldTopics,
+    /// See [`StartupCheckReport::possibly_moved`].
+    possibly_moved: BTreeMap<Arc<str>, String>,
 }
 
 /// Refuses a start that would lose or duplicate rows, for example because another program writes them too.
@@ -304,8 +312,11 @@ async fn refuse_unsafe_start<S: Store, K: Sink<S>>(
         checks.find_inherited_tables(opened, &topics.partitions, &findings.takeover).await?;
 
     checks.refuse_duplicates(opened, &topics.partitions, &findings.takeover, &without_offsets).await?;
+    let possibly_moved = checks
+        .refuse_moved_topics(opened, &topics.partitions, &findings.takeover, &without_offsets, identity)
+        .await?;
     retry.database(|| check_connector::<S, K>(store, settings, is_real_start)).await?;
-    Ok(CheckedHandover { handover, findings, inherited_tables, without_offsets })
+    Ok(CheckedHandover { handover, findings, inherited_tables, without_offsets, possibly_moved })
 }
 
 /// Returns the target of each topic under the name that offset rows store.

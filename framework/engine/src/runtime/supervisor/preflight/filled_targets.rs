@@ -120,6 +120,11 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
     Ok(())
 }
 
+/// Returns whether a statement has failed for lack of a privilege.
+pub(super) fn is_denied(failure: &Failure) -> bool {
+    failure.sql_state.as_deref().is_some_and(|state| DENIED.contains(&state))
+}
+
 /// Explains why the sink called `name` cannot check whether a table has rows.
 fn explain_failed_check(error: SinkError, name: &str, table: &str) -> Failure {
     let failure = match error {
@@ -129,8 +134,7 @@ fn explain_failed_check(error: SinkError, name: &str, table: &str) -> Failure {
         }
     };
 
-    let is_denied = failure.sql_state.as_deref().is_some_and(|state| DENIED.contains(&state));
-    if failure.class == Class::SickObject && !is_denied {
+    if failure.class == Class::SickObject && !is_denied(&failure) {
         let failure = Failure { class: Class::Transient, ..failure };
         return failure
             .context(&format!("sinks.{name}: {table} is locked by another session or cannot be used"));

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
 
-use super::{OpenedTargets, open_targets, refuse_filled_targets, retry_own_table_error};
+use super::{MoveCheck, OpenedTargets, open_targets, refuse_filled_targets, retry_own_table_error};
 use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure};
 use crate::model::position::StartPolicy;
@@ -120,13 +120,13 @@ impl<S: Store, K: Sink<S>> PatternMatches<'_, S, K> {
     }
 
     /// Finds the topics that were created after the first start of their pattern and whose table already
-    /// holds rows.
+    /// holds rows, or that another group has written to it.
     pub(super) async fn with_filled_tables(
         &self,
         writable: &WritableTopics<K>,
         named: &BTreeMap<Arc<str>, i32>,
+        moves: &MoveCheck<'_, S>,
     ) -> Result<LeftOutTopics, Failure> {
-        let mut filled = LeftOutTopics::new();
         let candidates: BTreeMap<Arc<str>, i32> = writable
             .matching
             .iter()
@@ -134,17 +134,18 @@ impl<S: Store, K: Sink<S>> PatternMatches<'_, S, K> {
             .cloned()
             .collect();
         if candidates.is_empty() {
-            return Ok(filled);
+            return Ok(LeftOutTopics::new());
         }
 
         let new_patterns = self.new_patterns().await?;
         let partitions = named.clone().into_iter().chain(candidates.clone()).collect();
         let OpenedTargets { sink, topic_targets: tables } = &writable.opened;
-        for (topic, _) in self.without_offsets(&candidates).await? {
-            if self.matches_any(&new_patterns, topic) {
-                continue;
-            }
+        let unread = self.without_offsets(&candidates).await?;
+        let mut later_matches = BTreeSet::from_iter(unread.into_iter().map(|(topic, _)| Arc::clone(topic)));
+        later_matches.retain(|topic| !self.matches_any(&new_patterns, topic));
 
+        let mut filled = moves.find(sink.as_ref(), &later_matches).await?.refused;
+        for topic in &later_matches {
             let only = BTreeSet::from([Arc::clone(topic)]);
             match refuse_filled_targets(self.settings, self.store, sink.as_ref(), &partitions, tables, &only)
                 .await

@@ -33,6 +33,8 @@ pub(crate) async fn check_new_targets<S: Store, K: Sink<S>>(
     let read_from_start = partitions.keys().cloned().collect();
     refuse_filled_targets(settings, store, opened.sink.as_ref(), partitions, &all_targets, &read_from_start)
         .await?;
+    let moves = MoveCheck { settings, store, monitor, cluster_id: &identity.cluster_id };
+    moves.find(opened.sink.as_ref(), &read_from_start).await?.refuse()?;
 
     record_table_facts(settings, &**store, opened.sink.as_ref(), &all_targets).await?;
     record_origin_columns(subscription, opened.sink.as_ref(), partitions.keys());

@@ -119,7 +119,8 @@ impl<S: Store> StartupChecks<'_, S> {
         let ExistingTopics { partitions: named, missing, .. } = &cluster.named;
 
         self.leave_out_copies(&mut writable, named, &cluster.id).await?;
-        let filled = retry.database(|| matches.with_filled_tables(&writable, named)).await?;
+        let moves = MoveCheck { settings, store, monitor, cluster_id: &cluster.id };
+        let filled = retry.database(|| matches.with_filled_tables(&writable, named, &moves)).await?;
         writable.leave_out(filled);
 
         if let Some(live) = live {
@@ -265,6 +266,24 @@ impl<S: Store> StartupChecks<'_, S> {
             retry.database(refuse).await?;
         }
         Ok(())
+    }
+
+    /// Refuses a new topic that another group has written to the same table, and returns a warning for each
+    /// one where that is uncertain.
+    pub(super) async fn refuse_moved_topics<K: Sink<S>>(
+        &self,
+        opened: &OpenedTargets<K>,
+        partitions: &BTreeMap<Arc<str>, i32>,
+        takeover: &TakeoverOffsets,
+        without_offsets: &HeldTopics,
+        identity: &Identity,
+    ) -> Result<BTreeMap<Arc<str>, String>, Failure> {
+        let Self { settings, store, monitor, retry, .. } = *self;
+        let moves = MoveCheck { settings, store, monitor, cluster_id: &identity.cluster_id };
+
+        let mut topics = BTreeSet::from_iter(partitions.keys().cloned());
+        topics.retain(|topic| !takeover.resumed.contains(topic) && !without_offsets.contains_key(topic));
+        retry.database(|| moves.find(opened.sink.as_ref(), &topics)).await?.refuse()
     }
 
     /// In a real start, logs the warnings about the tables, and examines a sample of the records.
