@@ -197,6 +197,7 @@ impl<T: Table> TopicMappings<T> {
         let table = |mapping: &Mapping<T>| {
             let sql = mapping.absent.is_none().then(|| mapping.table.sql());
             let mut table = TargetTable::new(mapping.table.display(), sql, must_start_empty(mapping));
+            table.can_duplicate = mapping.doubles() || mapping.may_double();
             table.access = mapping_access(mapping);
             table
         };
