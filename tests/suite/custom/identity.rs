@@ -31,6 +31,21 @@ async fn a_second_consumer_of_a_topic_needs_its_own_target() {
     in_time(second.target("audit").run_to_end()).await.unwrap();
 }
 
+/// All handlers have the same default target, although they write different tables.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_running_consumer_may_add_the_topic_of_another_one() {
+    let bank = <Bank>::new(1, 100).await;
+    bank.send([(1, 0, 10)]).await;
+    in_time(bank.consumer().on(&bank.topic, pay).run_to_end()).await.unwrap();
+
+    let own_topic = bank.pipeline.kafka.topic("own", 1).await;
+    let second = bank.consumer().option("group", format!("{}_2", bank.topic)).on(&own_topic, pay);
+    in_time(second.run_to_end()).await.unwrap();
+
+    in_time(second.on(&bank.topic, pay).run_to_end()).await.unwrap();
+    assert_eq!(bank.dead_letters().await, ["0 unique"]);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn the_built_in_connector_can_neither_replay_nor_run_for_a_custom_one() {
     let mut bank = <Bank>::new(1, 100).await;

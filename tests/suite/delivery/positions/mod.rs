@@ -9,6 +9,7 @@ mod large_fetches;
 mod leaderless;
 mod missing_markers;
 mod missing_topic_ids;
+mod moved_topics;
 mod operator_commands;
 mod oversized;
 mod patterns;
