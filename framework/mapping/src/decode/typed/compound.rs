@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 
 use oncesink_engine::Reason;
+use serde::de::value::SeqDeserializer;
 use serde::de::{
     Deserialize, DeserializeSeed, Deserializer, EnumAccess, Error, Expected, IntoDeserializer, MapAccess,
     SeqAccess, VariantAccess, Visitor,
@@ -57,17 +58,20 @@ impl<'b> ValueDeserializer<'_, 'b> {
         self.role == Role::Unnamed || self.schema().is_some_and(|schema| schema.hides_type_names)
     }
 
+    /// Returns whether Debezium has encoded the value in a way that no schema describes.
+    fn is_guessed(self) -> bool {
+        self.schema().is_none() && matches!(self.context.source, ValueProducerKind::Debezium(_))
+    }
+
     /// Returns whether the value is a string that holds a JSON document. Without a schema, this is assumed
     /// for a string of Debezium that begins with the `bracket` of the expected type.
     pub(super) fn has_embedded_json(self, bracket: char) -> bool {
-        let is_guessed =
-            self.schema().is_none() && matches!(self.context.source, ValueProducerKind::Debezium(_));
         let begins_with_bracket = |field: FieldValue<'_>| {
             let text = field.value.existing_json().and_then(|raw| raw.strip_prefix('"'));
             text.is_some_and(|text| text.trim_ascii_start().starts_with(bracket))
         };
         matches!(self.encoding(), Encoding::Json)
-            || (is_guessed && matches!(self.input, Input::Field(field) if begins_with_bracket(field)))
+            || (self.is_guessed() && matches!(self.input, Input::Field(field) if begins_with_bracket(field)))
     }
 
     /// Returns the deserializer for the JSON document in a string.
@@ -81,7 +85,11 @@ impl<'b> ValueDeserializer<'_, 'b> {
             return self.embedded_json(&visitor)?.visit_elements(visitor);
         }
         if self.scalar()?.field.value.is_string() {
-            return self.visit_byte_sequence(visitor);
+            if !self.is_guessed() {
+                return self.visit_byte_sequence(visitor);
+            }
+            let bytes = self.convert(&visitor, Scalar::bytes)?;
+            return SeqDeserializer::new(bytes.into_iter().map(GuessedByte)).deserialize_any(visitor);
         }
 
         let elements = self.convert(&visitor, |Scalar { field, context }| {
@@ -120,7 +128,15 @@ impl<'b> ValueDeserializer<'_, 'b> {
             let is_added = |name: &str| name.starts_with("__") && !fields.contains(&name);
             entries.retain(|(name, _)| !name.value.as_text().is_some_and(is_added));
         }
-        let has_names = fields.is_some() || self.is_row() || matches!(self.encoding(), Encoding::Struct(_));
+
+        // A flattened enum takes the first field that names a variant, and a schema makes each alternative that
+        // is not set a null field.
+        let is_record = matches!(self.encoding(), Encoding::Struct(_));
+        if fields.is_none() && (is_record || self.lacks_type_name()) {
+            entries.sort_by_key(|(_, field)| field.value.is_null());
+        }
+
+        let has_names = fields.is_some() || self.is_row() || is_record;
         visitor.visit_map(EntryReader { map: self, has_names, rest: entries.into_iter(), current: None })
     }
 
@@ -269,6 +285,35 @@ impl<'de> SeqAccess<'de> for ElementReader<'_, '_> {
 
     fn size_hint(&self) -> Option<usize> {
         Some(self.rest.len())
+    }
+}
+
+/// A byte of a string that is only assumed to be Base64. It fills no other type than `u8`, because a JSON
+/// document such as `null` is valid Base64 too.
+struct GuessedByte(u8);
+
+impl IntoDeserializer<'_, TypeError> for GuessedByte {
+    type Deserializer = Self;
+
+    fn into_deserializer(self) -> Self {
+        self
+    }
+}
+
+impl<'de> Deserializer<'de> for GuessedByte {
+    type Error = TypeError;
+
+    fn deserialize_u8<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TypeError> {
+        visitor.visit_u8(self.0)
+    }
+
+    fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, TypeError> {
+        Err(TypeError::new(Reason::WrongType, "expected an array, but found a string"))
+    }
+
+    serde::forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 i128 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf option unit unit_struct
+        newtype_struct seq tuple tuple_struct map struct enum identifier ignored_any
     }
 }
 

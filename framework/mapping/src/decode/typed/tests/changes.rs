@@ -172,3 +172,23 @@ fn debezium_values_follow_the_rules_of_the_table_sinks() {
     let message = r#"field "body": expected i64, but found a string that could be a number or base64"#;
     assert_eq!(refusal(change::<Row<i64>, IgnoredAny>(r#"{"body":"1234"}"#)).1, message);
 }
+
+#[test]
+fn a_string_without_a_schema_fills_only_bytes_or_the_elements_of_its_document() {
+    // The text of this JSON document is also valid Base64.
+    let document = r#"{"body":"null"}"#;
+    let message = r#"field "body": expected an array, but found a string"#;
+    assert_eq!(
+        refusal(change::<Row<Option<Vec<i64>>>, IgnoredAny>(document)),
+        ("wrong_type", message.into())
+    );
+    assert_eq!(refusal(change::<Row<Vec<Value>>, IgnoredAny>(document)).0, "wrong_type");
+
+    assert_eq!(after::<Row<Vec<i64>>>(r#"{"body":"[1, 300]"}"#).body, [1, 300]);
+    assert_eq!(after::<Row<[u8; 2]>>(r#"{"body":"AP8="}"#).body, [0, 255]);
+    assert_eq!(after::<Row<Box<RawValue>>>(r#"{"body":"{\"size\":1}"}"#).body.get(), r#"{"size":1}"#);
+
+    let schema = connect_struct(&[("body", r#""type":"bytes""#)]);
+    let declared = format!(r#"{{"schema":{schema},"payload":{{"body":"AP8="}}}}"#);
+    assert_eq!(after::<Row<Vec<i64>>>(&declared).body, [0, 255]);
+}

@@ -2,6 +2,7 @@
 
 mod changes;
 mod errors;
+mod flattened;
 mod formats;
 mod types;
 
