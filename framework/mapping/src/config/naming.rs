@@ -83,6 +83,25 @@ pub fn snake_case(name: &str) -> String {
     snake
 }
 
+/// Whether a name suggests digits that nobody calculates with.
+pub(crate) fn suggests_identifier(name: &str) -> bool {
+    const WORDS: [&str; 11] = [
+        "code",
+        "id",
+        "key",
+        "number",
+        "phone",
+        "postcode",
+        "sku",
+        "specversion",
+        "version",
+        "zip",
+        "zipcode",
+    ];
+    let name = snake_case(name);
+    name.rsplit('_').next().is_some_and(|word| WORDS.contains(&word))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,7 +3,6 @@
 //! A hint must never quote a value from a record.
 
 use super::sample::SampledField;
-use crate::config::naming::FieldNaming;
 
 /// Returns the units per second and the `as` for a field of integers that look like times since 1970.
 ///
@@ -28,25 +27,6 @@ pub(super) fn suggests_time(name: &str) -> bool {
     ["_at", "_ts", "_on"].iter().any(|end| format!("_{lower}").ends_with(end))
         || ["At", "Ts", "On"].iter().any(|end| name.ends_with(end))
         || ["time", "date", "created", "updated", "modified"].iter().any(|word| lower.contains(word))
-}
-
-/// Whether a name suggests digits that nobody calculates with.
-pub(super) fn suggests_identifier(name: &str) -> bool {
-    const WORDS: [&str; 11] = [
-        "code",
-        "id",
-        "key",
-        "number",
-        "phone",
-        "postcode",
-        "sku",
-        "specversion",
-        "version",
-        "zip",
-        "zipcode",
-    ];
-    let name = FieldNaming::SnakeCase.column_name(name);
-    name.rsplit('_').next().is_some_and(|word| WORDS.contains(&word))
 }
 
 /// Whether a name has a capital letter after a small one, as `orderId` has.

@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use super::hints;
 use super::sample::SampledField;
 use super::types::{choose, takes_all};
+use crate::config::naming::suggests_identifier;
 use crate::convert::ValueProducerKind;
 use crate::declared::TableFactory;
 use crate::decode::csv::json_number;
@@ -87,7 +88,7 @@ pub(super) fn content<T: Table>(
     }
 
     let decimal = ColumnType::WideDecimal.name(table_factory.dialect);
-    let are_numbers = !hints::suggests_identifier(name)
+    let are_numbers = !suggests_identifier(name)
         && texts.iter().all(|text| json_number(text).is_some())
         && takes_all(table_factory, &decimal, field, ValueProducerKind::Generic);
     are_numbers.then_some(StringContent::Numbers)
