@@ -306,7 +306,13 @@ on_bad_record = \"stop\"      # stop the partition; \"dead-letter\" saves the re
         text.extend(
             proposal.notes.iter().map(|note| format!("# Note: {}\n", note.replace(char::is_control, " "))),
         );
-        text += &format!("[sinks.{name}.tables.{}]\n{}", toml_string(topic), proposal.keys);
+
+        let section = format!("sinks.{name}.tables.{}", toml_string(topic));
+        text += &match &proposal.header_keys {
+            Some(header_keys) => format!("[[{section}]]\n{header_keys}\n[[{section}]]\n"),
+            None => format!("[{section}]\n"),
+        };
+        text += &proposal.keys;
         if sampled.is_copy() {
             text += "truncate = \"apply\"          # a TRUNCATE at the source empties the table\n";
         }

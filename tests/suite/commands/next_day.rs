@@ -1,5 +1,6 @@
 //! A pipeline from `init` survives ordinary changes, or needs one step for them.
 
+mod csv;
 mod envelopes;
 mod guesses;
 

@@ -15,6 +15,7 @@ use super::sql::{NewColumn, TableLayout, comment};
 use super::survey::{ColumnSurvey, FieldSurvey};
 use super::{column_inputs, generated_key, limits, unfilled};
 use crate::batch::encode::TopicMappings;
+use crate::config::naming::suggests_identifier;
 use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
 use crate::declared::TableFactory;
@@ -253,7 +254,7 @@ impl<T: Table> PlannedTables<T> {
         let arena = RecordArena::default();
         let mut unknown = self.examine(routes, mapping, records, &arena);
         if let Some(TextFormat::Csv(csv)) = &mapping.section.text {
-            csv.add_types(&mut unknown.rows, records, &arena);
+            csv.add_types(&mut unknown.rows, records, suggests_identifier, &arena);
         }
 
         // A column with a similar name needs an option, which the record's error names.

@@ -6,6 +6,7 @@ use oncesink_engine::Record;
 use super::sql::TableLayout;
 use super::{column_inputs, limits};
 use crate::batch::encode::TopicMappings;
+use crate::config::naming::suggests_identifier;
 use crate::config::{ConfiguredTableMappings, TableSinkConfig, WriteMode};
 use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
@@ -104,7 +105,7 @@ impl<T: Table> TableFactory<T> {
         }
 
         if let Some(TextFormat::Csv(csv)) = &mapping.section.text {
-            csv.add_types(&mut inputs.rows, records, &arena);
+            csv.add_types(&mut inputs.rows, records, suggests_identifier, &arena);
             inputs.values.clone_from(&inputs.rows);
         }
         let lacks_schema = inputs.rows.iter().any(|row| row.schema.is_none());

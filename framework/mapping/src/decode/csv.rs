@@ -42,13 +42,15 @@ pub(crate) struct CsvFormat {
     pub(crate) null: Option<String>,
     /// The fields whose columns have `optional = true`.
     pub(crate) optional: Vec<String>,
+    /// The header of a sample, if its names are not those in `fields`. Only a proposal has one.
+    pub(crate) unlisted_header: Option<CsvLine<'static>>,
 }
 
 /// Formats are equal if they find the same values in a line. The table mappings of one topic must have equal
 /// formats, but each has its own optional fields.
 impl PartialEq for CsvFormat {
     fn eq(&self, other: &Self) -> bool {
-        let Self { fields, delimiter, header, null, optional: _ } = self;
+        let Self { fields, delimiter, header, null, optional: _, unlisted_header: _ } = self;
         (fields, delimiter, header, null) == (&other.fields, &other.delimiter, &other.header, &other.null)
     }
 }
@@ -61,6 +63,7 @@ impl CsvFormat {
             header: CsvHeaderPolicy::Error,
             null: None,
             optional: Vec::new(),
+            unlisted_header: None,
         }
     }
 

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashSet};
 use oncesink_engine::Record;
 
 use super::null_markers::MARKERS;
-use super::{CsvFormat, CsvHeaderPolicy, LINE_ENDS};
+use super::{CsvFormat, CsvHeaderPolicy, CsvLine, LINE_ENDS};
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
@@ -25,6 +25,16 @@ pub(super) struct SampledValue<'t> {
 impl SampledValue<'_> {
     pub(super) fn non_empty(&self) -> Option<&str> {
         self.text.as_deref().filter(|text| !text.is_empty())
+    }
+
+    /// Returns whether this is a number such as `14,20` or `1.200,50`. A quoted `"1,200"` is how a file with
+    /// decimal points groups its thousands.
+    fn has_decimal_comma(&self) -> bool {
+        let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+        let parts = self.non_empty().and_then(|text| text.trim().trim_start_matches('-').split_once(','));
+        parts.is_some_and(|(whole, fraction)| {
+            whole.split('.').all(is_digits) && is_digits(fraction) && !(self.is_quoted && fraction.len() == 3)
+        })
     }
 }
 
@@ -56,13 +66,38 @@ impl CsvFormat {
         });
         let (mut format, width) = candidates.max_by_key(|(_, width)| *width)?;
         format.fields = (1..=width).map(|nth| format!("column_{nth}")).collect();
-        let names = if names.is_empty() { format.find_header(records) } else { Some(names.to_vec()) };
-        if let Some(names) = names {
-            format.fields = names;
+        if !names.is_empty() {
+            format.fields = names.to_vec();
             format.header = CsvHeaderPolicy::Skip;
         }
+
+        if let Some(header) = format.find_header(records) {
+            if names.is_empty() {
+                format.take_names(&header);
+            }
+            format.header = CsvHeaderPolicy::Skip;
+            format.unlisted_header = (format.is_header(&header) == Ok(false)).then_some(header);
+        }
+
         format.null = format.find_null_marker(records).map(str::to_owned);
         Some(format)
+    }
+
+    /// Names the fields after a header. A field whose name is empty keeps its number.
+    fn take_names(&mut self, header: &CsvLine<'_>) {
+        for (field, name) in self.fields.iter_mut().zip(header) {
+            if let Some(name) = name.as_deref().filter(|name| !name.is_empty()) {
+                name.trim().clone_into(field);
+            }
+        }
+    }
+
+    /// Returns whether a decoded row is the [unlisted header](Self::unlisted_header).
+    pub(crate) fn is_unlisted_header(&self, row: &JsonNode<'_>) -> bool {
+        self.unlisted_header.as_ref().is_some_and(|header| {
+            let members = json::fields(row.raw).unwrap_or_default();
+            members.iter().map(|(_, raw)| value::text(raw).ok()).eq(header.iter().cloned())
+        })
     }
 
     fn usual_width(&self, records: &[Record<'_>]) -> Option<usize> {
@@ -78,9 +113,10 @@ impl CsvFormat {
         (10 * count >= 9 * records.iter().filter_map(Record::value).count()).then_some(width)
     }
 
-    /// Returns the names in a header. Skipping a line of data would lose it, so a header must begin its
-    /// partition, consist of distinct words, and stand above a field that otherwise has only numbers or dates.
-    fn find_header(&self, records: &[Record<'_>]) -> Option<Vec<String>> {
+    /// Returns a header. Skipping a line of data would lose it, so a header must begin its partition, and
+    /// consist of distinct words and at most one empty name. One of the words must be the name of its field, or
+    /// stand above a field that otherwise has only numbers or dates.
+    fn find_header(&self, records: &[Record<'_>]) -> Option<CsvLine<'static>> {
         let lines = self.complete_lines(records);
         let is_word = |text: &str| {
             text.starts_with(|first: char| first.is_alphabetic() || first == '_') && !MARKERS.contains(&text)
@@ -95,9 +131,17 @@ impl CsvFormat {
                 let mut values = others.filter_map(|line| line[nth].non_empty()).peekable();
                 values.peek().is_some() && !values.any(|text| is_word(text.trim()))
             };
+            let is_name = |nth: usize| {
+                let word = first[nth].non_empty().map(str::trim);
+                word.is_some_and(|word| {
+                    word.eq_ignore_ascii_case(&self.fields[nth]) || has_no_other_word(nth)
+                })
+            };
+
             let width = self.fields.len();
-            (first.len() == width && words.len() == width && (0..width).any(has_no_other_word))
-                .then(|| names.into_iter().map(str::to_owned).collect())
+            let has_words = first.len() == width && words.len() == names.len() && words.len() + 1 >= width;
+            let owned = |value: &SampledValue<'_>| value.text.as_deref().map(|text| text.to_owned().into());
+            (has_words && (0..width).any(is_name)).then(|| first.iter().map(owned).collect())
         })
     }
 
@@ -126,23 +170,32 @@ impl CsvFormat {
     pub(super) fn complete_lines<'t>(&self, records: &[Record<'t>]) -> Vec<SampledLine<'t>> {
         let required = self.fields.len() - Self::optional_values(std::iter::once(self));
         let is_data = |line: &SampledLine<'t>| {
+            let texts: CsvLine<'_> = line.iter().map(|value| value.text.clone()).collect();
             (required..=self.fields.len()).contains(&line.len())
-                && self.is_header(&line.iter().map(|value| value.text.clone()).collect()) == Ok(false)
+                && self.is_header(&texts) == Ok(false)
+                && self.unlisted_header.as_ref() != Some(&texts)
         };
         records.iter().filter_map(|record| self.sampled_lines(record)).flatten().filter(is_data).collect()
     }
 
     /// Rewrites decoded rows, which have only strings, as the JSON from which column types can be chosen. The
-    /// rows must come from these records.
+    /// rows must come from these records. `is_identifier` recognizes names such as `version`.
     pub(crate) fn add_types<'b>(
         &self,
         rows: &mut [JsonNode<'b>],
         records: &[Record<'_>],
+        is_identifier: fn(&str) -> bool,
         arena: &'b RecordArena,
     ) {
         let lines = self.complete_lines(records);
-        let kinds: BTreeMap<&str, FieldKind> =
-            self.fields.iter().enumerate().map(|(nth, name)| (name.as_str(), kind_of(&lines, nth))).collect();
+        let has_decimal_commas = lines.iter().flatten().any(SampledValue::has_decimal_comma);
+
+        let mut kinds = BTreeMap::new();
+        for (nth, name) in self.fields.iter().enumerate() {
+            // Beside `14,20`, the value `1.200` is twelve hundred. The version `1.10` is not `1.1`.
+            let is_point_text = has_decimal_commas || is_identifier(name);
+            kinds.insert(name.as_str(), kind_of(&lines, nth, is_point_text));
+        }
 
         for row in rows.iter_mut().filter(|row| row.schema.is_none()) {
             let mut members = Vec::new();
@@ -163,12 +216,15 @@ impl CsvFormat {
     }
 }
 
-fn kind_of(lines: &[SampledLine<'_>], nth: usize) -> FieldKind {
+/// With `is_point_text`, a value that has a point is no number.
+fn kind_of(lines: &[SampledLine<'_>], nth: usize, is_point_text: bool) -> FieldKind {
     let values = || lines.iter().filter_map(|line| line.get(nth)).filter(|value| value.non_empty().is_some());
     let texts = || values().filter_map(SampledValue::non_empty);
     if values().next().is_none() {
         FieldKind::Empty
-    } else if values().any(|value| value.is_quoted) {
+    } else if values().any(|value| value.is_quoted)
+        || (is_point_text && texts().any(|text| text.contains('.')))
+    {
         FieldKind::Text
     } else if texts().all(|text| json_number(text).is_some()) {
         FieldKind::Number

@@ -4,6 +4,7 @@
 //! is not written. The proposal must never quote a value from a record.
 
 mod column_notes;
+mod csv_header;
 mod hints;
 mod names;
 mod nested;
@@ -71,6 +72,8 @@ pub struct TableProposal {
     pub sql: String,
     /// The options of the table mapping in TOML, without the section heading.
     pub keys: String,
+    /// The options of a table mapping that skips a CSV header. It must precede the other one.
+    pub header_keys: Option<String>,
     /// A short description of the records' format.
     pub format: &'static str,
     /// Things that the user has to decide or should know, one line each.
@@ -177,6 +180,7 @@ pub(super) fn propose<T: Table>(
         },
         sql: draft.sql(&table),
         keys: draft.section(&table),
+        header_keys: sample.csv.as_ref().and_then(csv_header::skipping_keys),
         table,
         format,
         notes: draft.notes,
@@ -241,6 +245,12 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             "no header was recognized, so the columns are numbered; --csv-fields names them"
         };
         self.notes.push(note.to_owned());
+
+        if csv_header::skipping_keys(csv).is_some() {
+            let note = "the first line looks like a header with other names, so a table mapping skips such lines. \
+                        If that line is data, remove the mapping";
+            self.notes.push(note.to_owned());
+        }
     }
 
     /// Proposes a replica of the source table of change events. Objects are not flattened, because an update

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use oncesink_engine::{Record, command_hints};
 
+use crate::config::naming::suggests_identifier;
 use crate::decode::arena::RecordArena;
 use crate::decode::change_tools::change_tool;
 use crate::decode::csv::CsvFormat;
@@ -65,10 +66,11 @@ impl<'b> RecordSample<'b> {
                 vec![node]
             });
         }
+        rows.retain(|row| !csv.is_unlisted_header(row));
         if rows.is_empty() {
             return Err("its CSV has no line with data".to_owned());
         }
-        csv.add_types(&mut rows, records, arena);
+        csv.add_types(&mut rows, records, suggests_identifier, arena);
         let has_tombstones = records.iter().any(|record| record.value().is_none());
         Ok(Self { rows, csv: Some(csv), has_tombstones, ..Self::default() })
     }

@@ -1,0 +1,59 @@
+//! `init` proposes nothing that changes a value of CSV, stores a header or skips a line of data.
+
+use super::{GeneratedPipeline, RUN};
+use crate::harness::{Sqlite, TestDatabase};
+
+/// Runs `init` with these flags, and then the sink. Returns an expression for each row, as a SQL literal.
+async fn stored(records: &[&str], flags: &str, expression: &str) -> Vec<String> {
+    let pipeline = GeneratedPipeline::<Sqlite>::with_sample(1, records).await;
+    let commands =
+        format!("{} --create {flags} && oncesink check && {RUN} && oncesink verify", pipeline.init);
+    pipeline.folder.assert_output(&commands, 0, "").await;
+
+    pipeline
+        .database
+        .texts(&format!("SELECT quote({expression}) FROM {} ORDER BY rowid", pipeline.topic))
+        .await
+}
+
+#[tokio::test]
+async fn points_beside_decimal_commas_are_text() {
+    let german = ["Artikel;Menge;Preis;Lager", "Ruder;1.200;14,20;3", "Mast;7;1.300,00;4"];
+    assert_eq!(stored(&german, "", "Menge").await, ["'1.200'", "'7'"]);
+    assert_eq!(stored(&german, "", "Lager").await, ["3", "4"]);
+
+    let english = ["item,count,price", "oar,\"1,200\",14.25"];
+    assert_eq!(stored(&english, "", "price").await, ["14.25"]);
+}
+
+#[tokio::test]
+async fn fractions_under_the_name_of_an_identifier_are_text() {
+    let lines = ["id,appVersion,price", "1,1.10,1.5", "2,1.1,2.5"];
+    assert_eq!(stored(&lines, "", "appVersion").await, ["'1.10'", "'1.1'"]);
+    assert_eq!(stored(&lines, "", "typeof(id) || ' ' || typeof(price)").await, ["'integer real'"; 2]);
+}
+
+#[tokio::test]
+async fn a_header_with_an_empty_or_another_name_is_skipped() {
+    for (header, flags) in [
+        (",name,total", ""),
+        ("\"\",\"name\",\"total\"", ""),
+        (",name,total", "--csv-fields id,name,total"),
+        ("Boat ID,Boat Name,Total", "--csv-fields id,name,total"),
+    ] {
+        // The last line has some of the header's values, but it is data.
+        let file = format!("{header}\n1,Bris,9\n,name,3\n");
+        assert_eq!(stored(&[header, "0,Alma,12", &file], flags, "total").await, ["12", "9", "3"], "{header}");
+    }
+
+    let words = [",name,port", "0,Alma,Ulm"];
+    assert_eq!(stored(&words, "--csv-fields id,name,port", "port").await, ["'Ulm'"]);
+}
+
+#[tokio::test]
+async fn a_first_line_with_an_empty_value_is_data() {
+    let lines = [",Alma,Ulm", "1,Bris,Bonn"];
+    assert_eq!(stored(&lines, "", "column_2").await, ["'Alma'", "'Bris'"]);
+    assert_eq!(stored(&lines, "--csv-fields id,name,port", "name").await, ["'Alma'", "'Bris'"]);
+    assert_eq!(stored(&[",,unknown", "1,Bris,9"], "", "column_3").await, ["'unknown'", "'9'"]);
+}
