@@ -81,6 +81,8 @@ pub struct Mapping<T> {
     pub(crate) key_fields_in_value: Vec<(usize, usize)>,
     /// The columns that are required or NOT NULL.
     pub(crate) constrained: Vec<usize>,
+    /// The fields of a CSV line that a target without columns stores as text, although they have no source.
+    pub(crate) unlisted_csv_fields: Vec<String>,
     /// The name of the table, if that has not been created yet.
     pub(crate) absent: Option<crate::config::template::TableName>,
     /// This is present if DDL can be generated for the table.
@@ -217,6 +219,7 @@ impl<T: Table> Mapping<T> {
             checks_nested_fields: section.unknown_fields_is_set
                 || config.unknown_fields != UnknownFields::Error,
             key_fields_in_value: Vec::new(),
+            unlisted_csv_fields: Vec::new(),
             absent: None,
             table_factory: None,
             constrained: (0..columns).filter(|index| is_constrained(&*table, *index)).collect(),

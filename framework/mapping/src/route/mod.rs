@@ -3,6 +3,7 @@
 //! [`topic::RecordRouter`] decodes a record and tests the `when` conditions. [`step`] splits the record into
 //! steps for each mapping that takes it. [`records::RecordReader`] then builds the row of each step.
 
+mod csv_fields;
 mod envelopes;
 pub(crate) mod records;
 pub(crate) mod step;

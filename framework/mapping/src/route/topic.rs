@@ -15,6 +15,7 @@
 //! says that there is nothing to write. This module never looks into a row.
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
@@ -22,7 +23,7 @@ use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::envelopes::EnvelopeChoice;
 use super::step::{RecordResult, RoutedValue, RowAction, RowStep};
-use crate::config::{FieldPath, FilterInput, RecordFilter};
+use crate::config::{CsvFields, FieldPath, FilterInput, RecordFilter};
 use crate::decode::arena::RecordArena;
 use crate::decode::change_tools::change_tool;
 use crate::decode::csv::CsvFormat;
@@ -227,7 +228,7 @@ impl<T: Table> TopicRoutes<T> {
         key: &Result<RecordKey<'b>, RecordError>,
         error: RecordError,
     ) -> RecordResult {
-        let input = FilterInput { record, value: None, key, is_debezium: self.is_debezium() };
+        let input = FilterInput { record, value: None, key, is_debezium: self.is_debezium(), csv: None };
         // A condition that cannot be evaluated does not rule its mapping out.
         let may_match = |section: &&TableRoute<T>| section.when().fits(input) != Ok(false);
 
@@ -311,6 +312,8 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
     /// Whether an array, or a series of concatenated objects, is split into separate values.
     splits_values: bool,
     is_debezium: bool,
+    /// How the conditions read the values, if those are CSV.
+    csv: Option<Rc<CsvFields<'t>>>,
     /// Whether any mapping has `delete_when`.
     has_delete_conditions: bool,
     /// The indices of the mappings that take the current value, in the order of their steps.
@@ -337,6 +340,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             takes_keys_raw: topic.takes_keys_raw(),
             splits_values: !topic.mappings().any(needs_whole_array),
             is_debezium: topic.is_debezium(),
+            csv: topic.csv_fields(arena).map(Rc::new),
             has_delete_conditions: topic.mappings().any(|mapping| mapping.section.delete_when.is_some()),
             matched: Vec::new(),
         }
@@ -398,7 +402,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     ) -> RecordResult {
         let key = &self.decode_key(record);
         let topic = self.topic;
-        let tested = FilterInput { record, value: None, key, is_debezium: self.is_debezium };
+        let tested = FilterInput { record, value: None, key, is_debezium: self.is_debezium, csv: None };
         let input = &RoutedValue {
             topic,
             matched: &[],
@@ -480,7 +484,8 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         let topic = self.topic;
-        let input = FilterInput { record, value, key, is_debezium: self.is_debezium };
+        let csv = self.csv.clone();
+        let input = FilterInput { record, value, key, is_debezium: self.is_debezium, csv: csv.as_deref() };
         let reject = |error| topic.reject(record, error);
 
         self.match_mappings(input).map_err(reject)?;
