@@ -48,6 +48,8 @@ pub struct Selection {
     pub section: TableMappingSection,
     /// The name and the kind of each value.
     pub values: Vec<(String, ValueKind)>,
+    /// The fields of a CSV line that are stored through [`ExtractedRow::fields`].
+    pub unlisted_csv_fields: Vec<String>,
     /// Whether a tombstone is a bad record, whatever `delete` says.
     pub rejects_tombstones: bool,
 }
@@ -86,6 +88,8 @@ impl Selection {
         let table = ValueTable { name: self.name.clone(), columns: columns.collect(), times };
 
         let mut mapping = Mapping::of(section, Arc::new(table))?;
+        mapping.unlisted_csv_fields.clone_from(&self.unlisted_csv_fields);
+
         for (index, (converter, (_, kind))) in mapping.converters.iter_mut().zip(values).enumerate() {
             converter.times = converter.times.or(units[index]);
             (converter.class, converter.takes_any) = match kind {

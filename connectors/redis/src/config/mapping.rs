@@ -211,6 +211,7 @@ impl OperationMapping {
                 name,
                 section: serde_json::from_value(section).map_err(|error| error.to_string())?,
                 values: values.kinds,
+                unlisted_csv_fields: options.unlisted_csv_fields(),
                 rejects_tombstones: options.delete.is_none() && !is_debezium,
             },
         })

@@ -168,6 +168,14 @@ impl OperationOptions {
             && self.all_fields.unwrap_or(self.fields.is_empty())
     }
 
+    /// Returns the fields of a CSV line that are written although `fields` does not list them.
+    fn unlisted_csv_fields(&self) -> Vec<String> {
+        let is_written = |name: &&String| {
+            self.takes_all_fields() && !self.exclude.contains(name) && !self.fields.contains_key(*name)
+        };
+        self.csv_fields.iter().flatten().filter(is_written).cloned().collect()
+    }
+
     /// Checks that the command has the options that it needs, and no others.
     fn check(&self) -> Result<(), String> {
         use Command::{Del, Hincrby, Hset, Incrby, Set, Skip, Xadd, Zadd, Zincrby};

@@ -9,10 +9,10 @@ use std::cmp::Ordering;
 use regex::Regex;
 use serde_json::{Map, Value};
 
-use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
+use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, csv_boolean};
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
-use crate::decode::schema::Encoding;
+use crate::decode::schema::{Encoding, LogicalType};
 use crate::dialect::capability::Class;
 use crate::value::{self, ColumnReadOptions, Decimal, ValueInterpretation};
 
@@ -43,12 +43,22 @@ pub(super) enum Condition {
 pub(super) struct AcceptedValue {
     text: String,
     is_number: bool,
+    /// The value, if the configuration has a boolean and not a string.
+    boolean: Option<bool>,
 }
 
 /// What a record has at a field path. It is never null.
 pub(super) enum FoundField<'b> {
     Json(JsonNode<'b>),
     Text(Cow<'b, str>),
+    /// A value of a CSV line.
+    Csv {
+        text: Cow<'b, str>,
+        /// Whether it is NULL for a number or a time, as `""` is from a program that quotes every value.
+        is_blank: bool,
+        /// Whether some column stores it even if it is blank.
+        is_text: bool,
+    },
 }
 
 impl Condition {
@@ -111,12 +121,23 @@ impl Condition {
     /// Returns whether a field meets the condition, or `None` if it should be a number and is not.
     pub(super) fn is_met_by(&self, found: Option<&FoundField<'_>>, is_debezium: bool) -> Option<bool> {
         let Some(found) = found else { return Some(matches!(self, Self::Exists(false))) };
-        Some(match self {
-            Self::OneOf(values) => found.has_text(|text| values.iter().any(|value| value.is(text))),
-            Self::Exists(exists) => *exists,
-            Self::Matches(pattern) => found.has_text(|text| pattern.is_match(text)),
-            Self::Bound(bound, results) => {
-                let number = found.number(is_debezium).or_else(|| found.decoded_text())?;
+
+        Some(match (self, found) {
+            (Self::OneOf(values), FoundField::Csv { text, .. }) => {
+                values.iter().any(|value| value.is_spelled(text))
+            }
+            (Self::OneOf(values), _) => {
+                found.has_text(is_debezium, |text| values.iter().any(|value| value.is(text)))
+            }
+
+            (Self::Exists(exists), FoundField::Csv { is_blank: true, is_text: false, .. }) => !exists,
+            (Self::Exists(exists), _) => *exists,
+
+            (Self::Matches(pattern), _) => found.has_text(is_debezium, |text| pattern.is_match(text)),
+
+            (Self::Bound(..), FoundField::Csv { is_blank: true, .. }) => false,
+            (Self::Bound(bound, results), _) => {
+                let number = found.number(is_debezium).or_else(|| found.decoded_text(is_debezium))?;
                 results.contains(&Decimal::parse(&number)?.compare(&Decimal::parse(bound)?))
             }
         })
@@ -126,10 +147,12 @@ impl Condition {
 impl AcceptedValue {
     fn parse(written: &Value) -> Option<Self> {
         match written {
-            Value::String(text) => Some(Self { text: text.clone(), is_number: false }),
-            Value::Number(_) | Value::Bool(_) => {
-                Some(Self { text: written.to_string(), is_number: written.is_number() })
-            }
+            Value::String(text) => Some(Self { text: text.clone(), is_number: false, boolean: None }),
+            Value::Number(_) | Value::Bool(_) => Some(Self {
+                text: written.to_string(),
+                is_number: written.is_number(),
+                boolean: written.as_bool(),
+            }),
             _ => None,
         }
     }
@@ -137,6 +160,20 @@ impl AcceptedValue {
     fn is(&self, text: &str) -> bool {
         self.text == text || (self.is_number && Decimal::parse(&self.text) == Decimal::parse(text))
     }
+
+    /// Returns whether a CSV value is this one, in any spelling that a column of its type accepts.
+    fn is_spelled(&self, text: &str) -> bool {
+        match self.boolean {
+            Some(boolean) => csv_boolean(unpadded(text)) == Some(boolean),
+            None if self.is_number => self.is(unpadded(text)),
+            None => self.is(text),
+        }
+    }
+}
+
+/// Removes the spaces around a CSV value, as a column does unless it stores text.
+fn unpadded(text: &str) -> &str {
+    text.trim_matches(' ')
 }
 
 impl<'b> FoundField<'b> {
@@ -144,10 +181,17 @@ impl<'b> FoundField<'b> {
         (!value::is_null(node.raw)).then_some(Self::Json(node))
     }
 
+    /// Returns a CSV value. The marker `null` between spaces, as in `1, NA`, is blank unless it is a number.
+    pub(super) fn of_csv(text: Cow<'b, str>, null: Option<&str>, is_text: bool) -> Self {
+        let inner = unpadded(&text);
+        let is_padded_marker = null == Some(inner) && inner != text && Decimal::parse(inner).is_none();
+        Self::Csv { is_blank: inner.is_empty() || is_padded_marker, text, is_text }
+    }
+
     /// Returns the text of a string, a number or a boolean.
     fn text(&self) -> Option<Cow<'_, str>> {
         match self {
-            Self::Text(text) => Some(Cow::Borrowed(text)),
+            Self::Text(text) | Self::Csv { text, .. } => Some(Cow::Borrowed(text)),
             Self::Json(node) => match node.raw.as_bytes().first()? {
                 b'"' => value::unescape(node.raw).ok(),
                 b'{' | b'[' => None,
@@ -157,19 +201,27 @@ impl<'b> FoundField<'b> {
     }
 
     /// Returns whether the text passes a test, either as the record has it or after it has been decoded.
-    fn has_text(&self, passes: impl Fn(&str) -> bool) -> bool {
-        self.text().is_some_and(|text| passes(&text)) || self.decoded_text().is_some_and(|text| passes(&text))
+    fn has_text(&self, is_debezium: bool, passes: impl Fn(&str) -> bool) -> bool {
+        self.text().is_some_and(|text| passes(&text))
+            || self.decoded_text(is_debezium).is_some_and(|text| passes(&text))
     }
 
-    /// Returns the digits of a declared decimal, or the text of declared bytes that are UTF-8.
-    fn decoded_text(&self) -> Option<Cow<'_, str>> {
-        let Self::Json(node) = self else { return None };
+    /// Returns the digits of a declared decimal, the text of declared bytes that are UTF-8, or the ISO 8601 of a
+    /// declared time.
+    fn decoded_text(&self, is_debezium: bool) -> Option<Cow<'_, str>> {
+        use LogicalType::{Day, Instant, LocalTimestamp, TimeOfDay, TimeWithOffset};
 
-        match node.schema?.encoding {
-            Encoding::Decimal(_) | Encoding::VariableDecimal => self.number(false),
-            Encoding::Bytes => {
+        let Self::Json(node) = self else { return None };
+        let schema = node.schema?;
+
+        match (&schema.encoding, schema.logical_type) {
+            (Encoding::Decimal(_) | Encoding::VariableDecimal, _) => self.number(false),
+            (Encoding::Bytes, _) => {
                 let base64 = ColumnReadOptions { reading: Some(ValueInterpretation::Base64), zone: None };
                 String::from_utf8(value::bytes(node.raw, &base64).ok()?).ok().map(Cow::Owned)
+            }
+            (_, Day | TimeOfDay | TimeWithOffset | LocalTimestamp | Instant) => {
+                converted(*node, Class::Text, is_debezium)
             }
             _ => None,
         }
@@ -177,16 +229,23 @@ impl<'b> FoundField<'b> {
 
     /// Returns the text that a decimal column would receive. A decimal with a schema is often Base64.
     fn number(&self, is_debezium: bool) -> Option<Cow<'_, str>> {
-        let node = match self {
-            Self::Json(node) if node.raw.starts_with(['"', '{']) => *node,
-            _ => return self.text(),
-        };
-
-        let arena = RecordArena::default();
-        let source = if is_debezium { ValueProducerKind::Debezium(None) } else { ValueProducerKind::Generic };
-        let converter = ColumnConverter::for_class(Class::Decimal);
-        let converted = converter.convert(&node.into(), ConversionContext { source, arena: &arena });
-        let (json, _) = converter.json_and_form(converted, &arena)?;
-        Some(value::number(json).ok()?.into_owned().into())
+        match self {
+            Self::Json(node) if node.raw.starts_with(['"', '{']) => {
+                converted(*node, Class::Decimal, is_debezium)
+            }
+            Self::Csv { text, .. } => Some(unpadded(text).into()),
+            _ => self.text(),
+        }
     }
+}
+
+/// Returns the text of the string or the number that a column of this class would receive.
+fn converted(node: JsonNode<'_>, class: Class, is_debezium: bool) -> Option<Cow<'static, str>> {
+    let arena = RecordArena::default();
+    let source = if is_debezium { ValueProducerKind::Debezium(None) } else { ValueProducerKind::Generic };
+    let converter = ColumnConverter::for_class(class);
+    let converted = converter.convert(&node.into(), ConversionContext { source, arena: &arena });
+
+    let (json, _) = converter.json_and_form(converted, &arena)?;
+    Some(value::number(json).ok()?.into_owned().into())
 }

@@ -31,7 +31,7 @@ pub(crate) use column::ColumnOptions;
 pub(crate) use field_path::FieldPath;
 pub use section::TableMappingSection;
 pub(crate) use section::{TruncateAction, WriteMode};
-pub(crate) use when::{FilterInput, RecordFilter};
+pub(crate) use when::{CsvFields, FilterInput, RecordFilter};
 
 use crate::config::naming::FieldNaming;
 use crate::config::table_config::Config;

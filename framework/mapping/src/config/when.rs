@@ -11,9 +11,11 @@ use serde_json::Value;
 
 use super::condition::{AcceptedValue, Condition, FoundField};
 use super::field_path::FieldPath;
-use crate::decode::document::Document;
+use crate::convert::csv_boolean;
+use crate::decode::document::{Document, JsonNode};
 use crate::decode::error::RecordError;
 use crate::decode::key::RecordKey;
+use crate::value;
 
 /// A record filter: a list of field paths, each with a condition that its value must meet.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -29,6 +31,16 @@ pub(crate) struct FilterInput<'i, 'b> {
     pub(crate) key: &'i Result<RecordKey<'b>, RecordError>,
     /// Whether the topic has change events, in which a string of digits may be Base64.
     pub(crate) is_debezium: bool,
+    /// This is `None` unless the topic has CSV.
+    pub(crate) csv: Option<&'i CsvFields<'i>>,
+}
+
+/// What a filter must know to read the values of a CSV line as the columns do.
+pub(crate) struct CsvFields<'t> {
+    /// The option `null`.
+    pub(crate) null: Option<&'t str>,
+    /// The tested fields that some column stores even if they are blank.
+    pub(crate) texts: Vec<&'t str>,
 }
 
 impl TryFrom<BTreeMap<String, Value>> for RecordFilter {
@@ -134,7 +146,8 @@ impl<'i, 'b: 'i> FilterInput<'i, 'b> {
     pub(crate) fn written_at(self, place: &FieldPath) -> Option<Cow<'i, str>> {
         Some(match self.find(place).ok()?? {
             FoundField::Json(node) => node.raw.into(),
-            FoundField::Text(text) => text,
+            FoundField::Csv { text, .. } if csv_boolean(text.trim()) == Some(false) => "false".into(),
+            FoundField::Text(text) | FoundField::Csv { text, .. } => text,
         })
     }
 
@@ -146,7 +159,7 @@ impl<'i, 'b: 'i> FilterInput<'i, 'b> {
 
         Ok(match (place, value) {
             (FieldPath::Record(Path::Value(path)), Some(value)) => {
-                value.json_at(path)?.and_then(FoundField::of_node)
+                value.json_at(path)?.and_then(|node| self.field_of_value(path, node))
             }
             (FieldPath::Schema, Some(value)) => {
                 value.schema.and_then(|schema| schema.name.as_deref()).map(text)
@@ -167,5 +180,17 @@ impl<'i, 'b: 'i> FilterInput<'i, 'b> {
             (FieldPath::Record(Path::Offset), _) => Some(number(record.offset())),
             (FieldPath::Record(Path::Timestamp), _) => record.timestamp().map(number),
         })
+    }
+
+    /// Returns a field of the value, unless it is null. A value that has a schema is not CSV.
+    fn field_of_value(self, path: &[String], node: JsonNode<'b>) -> Option<FoundField<'i>> {
+        match (self.csv, path, self.value?.schema) {
+            (Some(csv), [name], None) => Some(FoundField::of_csv(
+                value::text(node.raw).ok()?,
+                csv.null,
+                csv.texts.contains(&name.as_str()),
+            )),
+            _ => FoundField::of_node(node),
+        }
     }
 }

@@ -9,6 +9,12 @@ use crate::decode::object::FieldValue;
 use crate::dialect::capability::Class;
 use crate::value::{self, ConversionError, Decimal, Value, ValueInterpretation};
 
+/// Returns the boolean that a CSV value spells, if any.
+pub(crate) fn csv_boolean(text: &str) -> Option<bool> {
+    let is = |words: [&str; 3]| words.iter().any(|word| word.eq_ignore_ascii_case(text));
+    if is(["true", "t", "1"]) { Some(true) } else { is(["false", "f", "0"]).then_some(false) }
+}
+
 impl ColumnConverter {
     /// Converts a CSV value, which is a string or null. Numeric and time columns can read a string as it is.
     pub(crate) fn convert_csv<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> Value<'b> {
@@ -28,7 +34,6 @@ impl ColumnConverter {
         }
 
         let as_json = || convert(json::parse_value(arena.keep(text.trim_ascii())));
-        let is = |words: [&str; 3]| words.iter().any(|word| word.eq_ignore_ascii_case(&text));
         let has_no_empty_value = || {
             self.is_time()
                 || self.is_number()
@@ -45,8 +50,7 @@ impl ColumnConverter {
                 true => as_json(),
                 false => arena.invalid(ConversionError::new(Reason::WrongType, "text that is not JSON")),
             },
-            Class::Boolean if is(["true", "t", "1"]) => Value::Bool(true),
-            Class::Boolean if is(["false", "f", "0"]) => Value::Bool(false),
+            Class::Boolean => csv_boolean(&text).map_or_else(|| convert(value), Value::Bool),
             // A number in a time column is a count, whose unit the option `times` gives.
             _ if self.is_time()
                 && !self.is_idle

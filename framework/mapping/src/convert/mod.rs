@@ -28,6 +28,7 @@ pub(crate) mod timestamp_converter;
 use oncesink_engine::Reason;
 
 pub(crate) use self::binlog::is_zero_date;
+pub(crate) use self::csv::csv_boolean;
 pub(crate) use self::debezium::is_hex;
 pub(crate) use self::document::{convert_for_document, map_entry};
 use self::jdbc::JdbcWriter;
