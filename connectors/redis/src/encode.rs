@@ -111,10 +111,13 @@ impl<'b> RowEncoder<'_, '_, 'b> {
         let expiry = match self.value(index)? {
             Extracted::Bytes(bytes) if mapping.expire_at.is_some() => number::integer(&bytes).map(Expiry::At),
             Extracted::Bytes(bytes) => number::time_to_live(&bytes),
-            Extracted::Missing if fixed.is_none() => Err(ConversionError::new(
-                Reason::MissingField,
-                "missing (set expire as a default, or optional = true)",
-            )),
+            Extracted::Missing if fixed.is_none() && !mapping.is_expiry_optional => {
+                Err(ConversionError::new(
+                    Reason::MissingField,
+                    "missing (set expire as a default, or optional = true)",
+                ))
+            }
+            Extracted::Null if mapping.persists => Ok(Expiry::Never),
             Extracted::Missing | Extracted::Null => return Ok(fixed),
         };
         expiry.map(Some).map_err(|fault| self.bad_value(index, &fault))

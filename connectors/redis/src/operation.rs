@@ -21,6 +21,8 @@ pub(crate) enum Expiry {
     After(u64),
     /// At this many milliseconds since 1970. A time that has passed deletes the key.
     At(i64),
+    /// Never. A user that may not run PERSIST leaves the key's expiry as it is.
+    Never,
 }
 
 /// The name and the value of a field.

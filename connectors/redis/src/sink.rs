@@ -219,6 +219,7 @@ fn preview(operation: &Operation) -> Preview {
     cells.extend(operation.expiry.map(|expiry| match expiry {
         Expiry::After(millis) => plain("expire_ms", &millis),
         Expiry::At(millis) => plain("expire_at_ms", &millis),
+        Expiry::Never => plain("expire_ms", &"null"),
     }));
 
     if operation.change.deletes() { Preview::Delete(cells) } else { Preview::Row(cells) }

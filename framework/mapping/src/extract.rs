@@ -50,6 +50,8 @@ pub struct Selection {
     pub values: Vec<(String, ValueKind)>,
     /// The fields of a CSV line that are stored through [`ExtractedRow::fields`].
     pub unlisted_csv_fields: Vec<String>,
+    /// The index of a value that is [`Extracted::Missing`] if a record lacks it, even with `optional = true`.
+    pub stays_missing: Option<usize>,
     /// Whether a tombstone is a bad record, whatever `delete` says.
     pub rejects_tombstones: bool,
 }
@@ -89,6 +91,7 @@ impl Selection {
 
         let mut mapping = Mapping::of(section, Arc::new(table))?;
         mapping.unlisted_csv_fields.clone_from(&self.unlisted_csv_fields);
+        mapping.optional.retain(|index| Some(*index) != self.stays_missing);
 
         for (index, (converter, (_, kind))) in mapping.converters.iter_mut().zip(values).enumerate() {
             converter.times = converter.times.or(units[index]);

@@ -31,6 +31,10 @@ pub(crate) struct OperationMapping {
     pub(crate) expire_seconds: Option<usize>,
     /// The index of the record's time of expiry, in epoch milliseconds.
     pub(crate) expire_at: Option<usize>,
+    /// Whether a record may lack its expiry, although there is no default.
+    pub(crate) is_expiry_optional: bool,
+    /// Whether a null as the record's expiry removes the key's expiry.
+    pub(crate) persists: bool,
     /// Whether tombstones or delete events delete something.
     pub(crate) deletes: bool,
     pub(crate) selection: Selection,
@@ -191,6 +195,9 @@ impl OperationMapping {
         let expire_seconds = values.add_optional_number("expire_seconds", options.expire_seconds.as_ref())?;
         let expire_at = values.add_expire_at(options)?;
 
+        let expiry_index = expire_at.or(expire_seconds);
+        let expiry_source = options.expire_at.as_ref().or(options.expire_seconds.as_ref());
+
         let name = format!("{} {}", command.name(), options.key.as_deref().unwrap_or_default());
         let section = table_mapping(options, deletes, identity, values.columns);
         Ok(Self {
@@ -206,12 +213,15 @@ impl OperationMapping {
             expiry_ms: options.expire.as_deref().map(expiry_ms).transpose()?,
             expire_seconds,
             expire_at,
+            is_expiry_optional: expiry_source.is_some_and(|source| source["optional"] == true),
+            persists: command == Command::Hset && expiry_index.is_some() && options.expire.is_none(),
             deletes,
             selection: Selection {
                 name,
                 section: serde_json::from_value(section).map_err(|error| error.to_string())?,
                 values: values.kinds,
                 unlisted_csv_fields: options.unlisted_csv_fields(),
+                stays_missing: expiry_index,
                 rejects_tombstones: options.delete.is_none() && !is_debezium,
             },
         })

@@ -154,9 +154,17 @@ async fn default_user_may_write(
     target: &Redis,
     connection: &mut Connection,
 ) -> Result<Option<bool>, Failure> {
-    let operations = target.mappings.iter().map(|mapping| (commands_of(mapping), mapping.key.example()));
-    let mut all = Vec::from_iter(operations);
-    all.push((ON_OWN_KEYS.to_vec(), target.own.entries.clone()));
+    let mut all = vec![(ON_OWN_KEYS.to_vec(), target.own.entries.clone())];
+    for mapping in &target.mappings {
+        let mut commands = commands_of(mapping);
+        let key = mapping.key.example();
+        // The script runs PERSIST only if our user may.
+        if mapping.persists && is_available(connection, &["PERSIST", &key]).await? {
+            commands.push("PERSIST KEY");
+        }
+        all.push((commands, key));
+    }
+
     for (commands, key) in all {
         for command in commands {
             let question = [vec!["ACL", "DRYRUN", "default"], words(command, &key)].concat();

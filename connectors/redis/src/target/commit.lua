@@ -220,7 +220,7 @@ end
 local function simulate(name, key, first, last)
   if name == 'DEL' or (name == 'PEXPIREAT' and has_passed(first)) then
     states[key] = { type = 'none', values = {}, stored = false }
-  elseif name ~= 'PEXPIRE' and name ~= 'PEXPIREAT' then
+  elseif name ~= 'PEXPIRE' and name ~= 'PEXPIREAT' and name ~= 'PERSIST' then
     -- REQUIRE is no command of Redis. It demands that the key exists, and its argument is the type.
     local state = state_of(key, TYPES[name] or ARGV[first])
     if not state then
@@ -243,7 +243,7 @@ end
 
 local failures = { 'bad' }
 for_each_command(function(name, key, first, last, nth)
-  if name ~= 'REQUIRE' then
+  if name ~= 'REQUIRE' and name ~= 'PERSIST' then
     require_permission(name, key, unpack(ARGV, first, last))
   end
   local why = simulate(name, key, first, last)
@@ -283,6 +283,12 @@ local function undo_counters(last)
   end
 end
 
+-- PERSIST is left out if the user may not run it. The check itself fails if the server has renamed the command.
+local function may_persist(key)
+  local is_known, allowed = pcall(is_allowed, 'PERSIST', key)
+  return is_known and allowed
+end
+
 local function write()
   -- Trying an increment is much cheaper than checking it first.
   for at = 3, last_counter do
@@ -294,8 +300,11 @@ local function write()
   for at in pairs(is_new) do
     call('INCRBY', KEYS[at], ARGV[at + 3])
   end
-  for_each_command(function(name, key, first, last)
-    if name ~= 'REQUIRE' then
+  local left_out
+  for_each_command(function(name, key, first, last, nth)
+    if name == 'PERSIST' and not may_persist(key) then
+      left_out = tostring(nth)
+    elseif name ~= 'REQUIRE' then
       call(name, key, unpack(ARGV, first, last))
     end
   end)
@@ -312,7 +321,7 @@ local function write()
     call('HDEL', entries, unpack(ARGV, first, last))
     call('ZREM', index, unpack(ARGV, first, last))
   end
-  return { 'committed' }
+  return { 'committed', left_out }
 end
 
 -- The first write is relative and the last is absolute. The two counts therefore differ for good if the server

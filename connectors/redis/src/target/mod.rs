@@ -15,7 +15,7 @@ mod sentinel;
 mod server;
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 
 use async_trait::async_trait;
 use oncesink_engine::Failure;
@@ -75,6 +75,7 @@ pub struct Redis {
     own: OwnKeys,
     mappings: Vec<OperationMapping>,
     has_dedupe: bool,
+    kept_expiry_warning: Once,
 }
 
 impl fmt::Debug for Redis {
@@ -124,7 +125,12 @@ impl Redis {
             };
 
             return Ok(match reply.first().map(String::as_str) {
-                Some("committed") => CommitOutcome::Committed,
+                Some("committed") => {
+                    if let Some(operation) = reply.get(1).and_then(|nth| call.operation_of(nth)) {
+                        self.kept_expiry_warning.call_once(|| warn_about_kept_expiry(operation));
+                    }
+                    CommitOutcome::Committed
+                }
                 Some("conflict") => CommitOutcome::Conflict,
                 Some("damaged") => CommitOutcome::Rejected(self.own.damaged()),
                 Some("incomplete_script") => {
@@ -144,6 +150,14 @@ impl Redis {
             });
         }
     }
+}
+
+fn warn_about_kept_expiry(operation: &Operation) {
+    let Operation { name, place, offset, .. } = operation;
+    tracing::warn!(
+        "{name}: the record at offset {offset} of {place} has a null expiry, but the user may not run PERSIST, \
+         so such keys keep any expiry that they have. See docs/guides/redis.md#an-expiry-from-the-record"
+    );
 }
 
 /// Returns the names of the operations that accumulate in keys with an expiry, if there are any.
@@ -199,6 +213,7 @@ impl EntryTarget for Redis {
             own,
             mappings,
             has_dedupe: sink.dedupe.is_some(),
+            kept_expiry_warning: Once::new(),
         })
     }
 

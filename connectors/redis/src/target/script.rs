@@ -149,6 +149,7 @@ impl<'o> ScriptCall<'o> {
         match operation.expiry {
             Some(Expiry::After(millis)) => self.push(operation, "PEXPIRE", millis),
             Some(Expiry::At(millis)) => self.push(operation, "PEXPIREAT", millis),
+            Some(Expiry::Never) => self.push(operation, "PERSIST", None::<u8>),
             None => {}
         }
     }
@@ -160,6 +161,11 @@ impl<'o> ScriptCall<'o> {
         let (key_index, arguments) = (2 + self.counters.len() + self.keys.len(), arguments.to_redis_args());
         self.arguments.arg(name).arg(key_index).arg(arguments.len()).arg(arguments);
         self.commands.push(ScriptCommand { operation, name });
+    }
+
+    /// Returns the operation of a command whose index the script has replied with.
+    pub(super) fn operation_of(&self, nth: &str) -> Option<&'o Operation> {
+        Some(self.commands.get(nth.parse::<usize>().ok()?)?.operation)
     }
 
     pub(super) fn has_counters(&self) -> bool {
@@ -224,7 +230,7 @@ impl<'o> ScriptCall<'o> {
                 Some(command.operation.bad_record(reason, why))
             }));
             let applied = record.iter().filter(|(command, failure)| {
-                failure.is_none() && !matches!(command.name, "PEXPIRE" | "REQUIRE")
+                failure.is_none() && !matches!(command.name, "PEXPIRE" | "PERSIST" | "REQUIRE")
             });
             uncertain.extend(applied.map(|(command, _)| command.operation.key.as_slice()));
         }
