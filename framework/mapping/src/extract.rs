@@ -50,6 +50,9 @@ pub struct Selection {
     pub values: Vec<(String, ValueKind)>,
     /// The fields of a CSV line that are stored through [`ExtractedRow::fields`].
     pub unlisted_csv_fields: Vec<String>,
+    /// Whether a value is null, and not missing, if its field path leads through a null. It needs the mode
+    /// `upsert`, and does not apply to the values of the key.
+    pub reads_through_null: bool,
     /// The index of a value that is [`Extracted::Missing`] if a record lacks it, even with `optional = true`.
     pub stays_missing: Option<usize>,
     /// Whether a tombstone is a bad record, whatever `delete` says.
@@ -92,6 +95,9 @@ impl Selection {
         let mut mapping = Mapping::of(section, Arc::new(table))?;
         mapping.unlisted_csv_fields.clone_from(&self.unlisted_csv_fields);
         mapping.optional.retain(|index| Some(*index) != self.stays_missing);
+        if !self.reads_through_null {
+            mapping.null_groups.clear();
+        }
 
         for (index, (converter, (_, kind))) in mapping.converters.iter_mut().zip(values).enumerate() {
             converter.times = converter.times.or(units[index]);
@@ -102,7 +108,6 @@ impl Selection {
                 ValueKind::Number => (Class::Decimal, false),
             };
         }
-        mapping.choose_nullable_cells();
         Ok(TableRoute::Write(Box::new(mapping)))
     }
 

@@ -221,6 +221,7 @@ impl OperationMapping {
                 section: serde_json::from_value(section).map_err(|error| error.to_string())?,
                 values: values.kinds,
                 unlisted_csv_fields: options.unlisted_csv_fields(),
+                reads_through_null: command == Command::Hset,
                 stays_missing: expiry_index,
                 rejects_tombstones: options.delete.is_none() && !is_debezium,
             },

@@ -18,7 +18,7 @@ impl<T: Table> Mapping<T> {
         let nullable = Vec::from_iter(stored.filter(|column| self.accepts_implied_null(*column)));
 
         // An insert gives the column its default, which leaves no outdated value behind.
-        let clears = self.mode.folds() && !self.is_selection();
+        let clears = self.mode.folds();
         let groups = nullable.iter().map(|column| self.cells_of(*column));
         let groups = groups.filter(|cells| clears && cells.clone().any(|cell| self.has_nested_path(cell)));
         self.null_groups = groups.collect();
