@@ -23,17 +23,34 @@ pub(crate) struct OperationEncoder<'m> {
     pub(crate) counts: Counts,
     /// The index of the current record's first operation.
     record_start: usize,
+    /// The delete of an update's old key, until the next row shows whether the new key differs.
+    old_key: Option<Operation>,
 }
 
 impl<'m> OperationEncoder<'m> {
     pub(crate) fn new(mappings: &'m [OperationMapping]) -> Self {
-        Self { mappings, operations: Vec::new(), bad: Vec::new(), counts: Counts::default(), record_start: 0 }
+        Self {
+            mappings,
+            operations: Vec::new(),
+            bad: Vec::new(),
+            counts: Counts::default(),
+            record_start: 0,
+            old_key: None,
+        }
     }
 }
 
 impl RowConsumer for OperationEncoder<'_> {
     fn row(&mut self, row: &ExtractedRow<'_, '_>) -> Checked<()> {
-        self.operations.push(RowEncoder { mapping: &self.mappings[row.section()], row }.operation()?);
+        let operation = RowEncoder { mapping: &self.mappings[row.section()], row }.operation()?;
+        if row.is_for_old_key() {
+            self.old_key = Some(operation);
+            return Ok(());
+        }
+
+        // Different values can render alike, as two times of one day do in `${row.at|date}`.
+        self.operations.extend(self.old_key.take().filter(|delete| !delete.has_same_target(&operation)));
+        self.operations.push(operation);
         Ok(())
     }
 
@@ -51,6 +68,7 @@ impl RowConsumer for OperationEncoder<'_> {
                     bad.message = format!("{name}: {part} is {state}");
                 }
                 self.operations.truncate(self.record_start);
+                self.old_key = None;
                 self.bad.push(*bad);
             }
         }

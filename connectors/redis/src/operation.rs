@@ -67,6 +67,16 @@ impl Change {
         matches!(self, Self::Delete | Self::RemoveMember(_))
     }
 
+    /// Returns the member, if the change is to one member of a sorted set.
+    pub(crate) fn member(&self) -> Option<&[u8]> {
+        match self {
+            Self::SetScore { member, .. }
+            | Self::IncrementScore { member, .. }
+            | Self::RemoveMember(member) => Some(member),
+            _ => None,
+        }
+    }
+
     /// Returns whether the result is the same in any order with other changes of this kind.
     pub(crate) fn adds(&self) -> bool {
         matches!(self, Self::Increment(_) | Self::IncrementField { .. } | Self::IncrementScore { .. })
@@ -88,6 +98,11 @@ pub(crate) struct Operation {
 impl Operation {
     pub(crate) fn has_same_record(&self, other: &Self) -> bool {
         self.offset == other.offset && self.place == other.place
+    }
+
+    /// Returns whether two operations have the same key and the same member.
+    pub(crate) fn has_same_target(&self, other: &Self) -> bool {
+        self.key == other.key && self.change.member() == other.change.member()
     }
 
     pub(crate) fn bad_record(&self, reason: Reason, why: &str) -> BadRecord {

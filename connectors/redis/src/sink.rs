@@ -162,14 +162,8 @@ impl Sink<EntryStore<Redis>> for RedisSink {
 
         // Members of a sorted set are independent of each other, unless an operation deletes whole keys.
         let deletes_keys = self.writing(record.topic()).any(|mapping| mapping.command == Command::Del);
-        let identity = |Operation { key, change, .. }| match change {
-            Change::SetScore { member, .. }
-            | Change::IncrementScore { member, .. }
-            | Change::RemoveMember(member)
-                if !deletes_keys =>
-            {
-                [key, member].join(&0)
-            }
+        let identity = |Operation { key, change, .. }| match change.member() {
+            Some(member) if !deletes_keys => [key.as_slice(), member].join(&0),
             _ => key,
         };
         let overwritten = overwriting.into_iter().map(identity).collect();

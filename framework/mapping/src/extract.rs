@@ -283,6 +283,11 @@ impl<'b> ExtractedRow<'_, 'b> {
         }
     }
 
+    /// Returns whether this deletes the old key of an update. The next row then writes the new key.
+    pub fn is_for_old_key(&self) -> bool {
+        self.step.is_for_old_key
+    }
+
     /// Returns whether a listed value is missing because Debezium has replaced it with its placeholder.
     pub fn is_partial(&self) -> bool {
         self.row.is_partial
