@@ -124,8 +124,13 @@ impl Writer {
     }
 
     async fn commit(&mut self, slices: impl Iterator<Item = SliceBuilder>) -> Result<Vec<Vec<Part>>, String> {
+        self.write_parts(slices.map(|slice| Part::whole(Arc::new(slice.build()))).collect()).await
+    }
+
+    /// Like [`Self::write`], for a caller that counts the offsets itself.
+    pub(crate) async fn write_parts(&mut self, parts: Vec<Part>) -> Result<Vec<Vec<Part>>, String> {
         // The last of the pending transactions runs next.
-        let mut pending = vec![Vec::from_iter(slices.map(|slice| Part::whole(Arc::new(slice.build()))))];
+        let mut pending = vec![parts];
         let mut committed = Vec::new();
         let mut is_suspected = false;
         let mut reread = false;

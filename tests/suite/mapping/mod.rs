@@ -10,6 +10,7 @@ mod envelopes;
 mod expressions;
 mod fixture;
 mod formats;
+mod laws;
 mod lock_order;
 mod migrations;
 mod natural_keys;

@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 
 use super::datum::Datum;
 
-pub(super) const TOPIC: &str = "t";
+pub(crate) const TOPIC: &str = "t";
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Format {
+pub(crate) enum Format {
     Json,
     /// JSON in which the fields that are not set are omitted.
     JsonWithoutNulls,
@@ -24,32 +24,50 @@ pub(super) enum Format {
 }
 
 impl Format {
-    pub(super) const ALL: [Self; 6] =
+    pub(crate) const ALL: [Self; 6] =
         [Self::Json, Self::JsonWithoutNulls, Self::Connect, Self::JsonSchema, Self::Avro, Self::Protobuf];
 
     /// Returns a batch of [`TOPIC`] with these values and no keys. It knows the schema of each value.
-    pub(super) fn batch(self, values: &[Datum]) -> Batch {
-        let mut slice = SliceBuilder::new(TopicPartition::new(TOPIC, 0), 0);
+    pub(crate) fn batch(self, values: &[Datum]) -> Batch {
+        Batch::new(vec![self.part(TOPIC, 0, values.iter().map(|value| (None, Some(value.clone()))))])
+    }
+
+    /// Returns records with these keys and values, which begin at an offset of a topic's partition 0.
+    pub(crate) fn part(
+        self,
+        topic: &str,
+        first_offset: i64,
+        records: impl Iterator<Item = (Option<String>, Option<Datum>)>,
+    ) -> Part {
         let mut schemas = Vec::new();
-        for (offset, value) in (0_u32..).zip(values) {
-            let (schema, mut bytes) = self.encode(value);
-            if let Some(schema) = schema {
-                let id = offset + 1;
-                bytes = [&[0][..], &id.to_be_bytes(), &bytes].concat();
-                schemas.push((SchemaId::Number(id), schema));
-            }
-            slice.push(offset.into(), Some(0), None, None, Some(&bytes), []);
+        let mut framed = |value: Datum| {
+            let (schema, bytes) = self.encode(&value);
+            let Some(schema) = schema else { return bytes };
+
+            let index = schemas.iter().position(|known| *known == schema).unwrap_or_else(|| {
+                schemas.push(schema);
+                schemas.len() - 1
+            });
+            [&[0][..], &(index as u32 + 1).to_be_bytes(), &bytes].concat()
+        };
+
+        let mut slice = SliceBuilder::new(TopicPartition::new(topic, 0), first_offset);
+        for (offset, (key, value)) in (first_offset..).zip(records) {
+            let bytes = value.map(&mut framed);
+            slice.push(offset, Some(0), None, key.as_deref().map(str::as_bytes), bytes.as_deref(), []);
         }
 
-        let batch = Batch::new(vec![Part::whole(Arc::new(slice.build()))]);
-        Schemas::fixed(schemas).serve(batch.parts());
-        batch
+        let part = Part::whole(Arc::new(slice.build()));
+        let registered = (1..).zip(schemas).map(|(id, (language, text))| {
+            (SchemaId::Number(id), RegisteredSchema::new(language, text.as_str(), Vec::new()))
+        });
+        Schemas::fixed(registered).serve(std::slice::from_ref(&part));
+        part
     }
 
     /// Returns the schema for the registry, if the format uses one, and the bytes that follow its ID.
-    fn encode(self, value: &Datum) -> (Option<RegisteredSchema>, Vec<u8>) {
-        let registered =
-            |language, text: String| Some(RegisteredSchema::new(language, text.as_str(), Vec::new()));
+    fn encode(self, value: &Datum) -> (Option<(Language, String)>, Vec<u8>) {
+        let registered = |language, text: String| Some((language, text));
         match self {
             Self::Json | Self::JsonWithoutNulls => (None, self.json(value).into_bytes()),
             Self::Connect => {
@@ -62,8 +80,8 @@ impl Format {
             }
             Self::Avro => (registered(Language::Avro, avro_type(value, "Top").to_string()), avro(value)),
             Self::Protobuf => {
-                let imports =
-                    r#"import "google/protobuf/timestamp.proto"; import "confluent/type/decimal.proto";"#;
+                let imports = r#"import "google/protobuf/timestamp.proto"; import "google/type/date.proto";
+                    import "confluent/type/decimal.proto";"#;
                 let schema = format!(r#"syntax = "proto3"; {imports} {}"#, protobuf_message(value, "Top"));
                 // The byte 0 selects the first message of the schema.
                 (registered(Language::Protobuf, schema), [vec![0], protobuf_fields(value)].concat())
@@ -71,13 +89,15 @@ impl Format {
         }
     }
 
-    fn json(self, value: &Datum) -> String {
+    /// Returns the JSON of a value, without the envelope of Kafka Connect.
+    pub(crate) fn json(self, value: &Datum) -> String {
         match value {
             Datum::Utf8Bytes(text) if self == Self::Connect => json!(base64(text.as_bytes())).to_string(),
             Datum::Decimal(unscaled, _) if self == Self::Connect => {
                 json!(base64(&twos_complement(*unscaled))).to_string()
             }
             Datum::Instant(millis) if self == Self::Connect => millis.to_string(),
+            Datum::Day(days) if self == Self::Connect => days.to_string(),
 
             Datum::Boolean(flag) => flag.to_string(),
             Datum::Integer(number) | Datum::Decimal(number, 0) => number.to_string(),
@@ -89,6 +109,7 @@ impl Format {
                 let width = *scale as usize;
                 format!("{sign}{}.{:0width$}", unscaled.abs() / unit, unscaled.abs() % unit)
             }
+            Datum::Day(days) => format!("\"{}\"", date(*days)),
             Datum::Instant(millis) => format!("\"{}\"", jiff::Timestamp::from_millisecond(*millis).unwrap()),
             Datum::Record(fields) => {
                 let is_sent =
@@ -101,9 +122,14 @@ impl Format {
             Datum::List(elements) => {
                 format!("[{}]", Vec::from_iter(elements.iter().map(|element| self.json(element))).join(","))
             }
+            Datum::EmptyList(_) => "[]".to_owned(),
             Datum::Unset(_) => "null".to_owned(),
         }
     }
+}
+
+fn date(days: i32) -> jiff::civil::Date {
+    jiff::civil::date(1970, 1, 1) + jiff::Span::new().days(days)
 }
 
 fn connect_type(value: &Datum) -> Value {
@@ -118,6 +144,7 @@ fn connect_type(value: &Datum) -> Value {
             "name": "org.apache.kafka.connect.data.Decimal",
             "parameters": { "scale": scale.to_string() },
         }),
+        Datum::Day(_) => json!({ "type": "int32", "name": "org.apache.kafka.connect.data.Date" }),
         Datum::Instant(_) => json!({ "type": "int64", "name": "org.apache.kafka.connect.data.Timestamp" }),
         Datum::Record(fields) => {
             let field = |(name, value): &(String, Datum)| {
@@ -128,6 +155,7 @@ fn connect_type(value: &Datum) -> Value {
             json!({ "type": "struct", "fields": Vec::from_iter(fields.iter().map(field)) })
         }
         Datum::List(elements) => json!({ "type": "array", "items": connect_type(&elements[0]) }),
+        Datum::EmptyList(example) => json!({ "type": "array", "items": connect_type(example) }),
         Datum::Unset(example) => connect_type(example),
     };
     schema["optional"] = json!(true);
@@ -140,6 +168,7 @@ fn json_schema(value: &Datum) -> Value {
         Datum::Integer(_) => json!({ "type": "integer" }),
         Datum::Double(_) | Datum::Decimal(..) => json!({ "type": "number" }),
         Datum::Text(_) | Datum::Utf8Bytes(_) => json!({ "type": "string" }),
+        Datum::Day(_) => json!({ "type": "string", "format": "date" }),
         Datum::Instant(_) => json!({ "type": "string", "format": "date-time" }),
         Datum::Record(fields) => {
             let property = |(name, value): &(String, Datum)| {
@@ -148,6 +177,7 @@ fn json_schema(value: &Datum) -> Value {
             json!({ "type": "object", "properties": Value::Object(fields.iter().map(property).collect()) })
         }
         Datum::List(elements) => json!({ "type": "array", "items": json_schema(&elements[0]) }),
+        Datum::EmptyList(example) => json!({ "type": "array", "items": json_schema(example) }),
         Datum::Unset(example) => json_schema(example),
     }
 }
@@ -163,12 +193,14 @@ fn avro_type(value: &Datum, name: &str) -> Value {
         Datum::Decimal(_, scale) => {
             json!({ "type": "bytes", "logicalType": "decimal", "precision": 19, "scale": scale })
         }
+        Datum::Day(_) => json!({ "type": "int", "logicalType": "date" }),
         Datum::Instant(_) => json!({ "type": "long", "logicalType": "timestamp-micros" }),
         Datum::Record(fields) => {
             let field = |(field, value): &(String, Datum)| json!({ "name": field, "type": ["null", avro_type(value, &format!("{name}_{field}"))] });
             json!({ "type": "record", "name": name, "fields": Vec::from_iter(fields.iter().map(field)) })
         }
         Datum::List(elements) => json!({ "type": "array", "items": avro_type(&elements[0], name) }),
+        Datum::EmptyList(example) => json!({ "type": "array", "items": avro_type(example, name) }),
         Datum::Unset(example) => avro_type(example, name),
     }
 }
@@ -183,6 +215,8 @@ fn avro(value: &Datum) -> Vec<u8> {
         Datum::Double(number) => number.to_le_bytes().into(),
         Datum::Text(text) | Datum::Utf8Bytes(text) => bytes(text.as_bytes()),
         Datum::Decimal(unscaled, _) => bytes(&twos_complement(*unscaled)),
+        Datum::Day(days) => long((*days).into()),
+        Datum::EmptyList(_) => long(0),
         Datum::Instant(millis) => long(millis * 1000),
         Datum::Record(fields) => {
             let branch = |value: &Datum| long(i64::from(!matches!(value, Datum::Unset(_))));
@@ -204,6 +238,7 @@ fn protobuf_message(record: &Datum, name: &str) -> String {
         let example = if let Datum::Unset(example) = value { &**example } else { value };
         let (label, element) = match example {
             Datum::List(elements) => ("repeated", &elements[0]),
+            Datum::EmptyList(example) => ("repeated", &**example),
             one => ("optional", one),
         };
 
@@ -215,6 +250,7 @@ fn protobuf_message(record: &Datum, name: &str) -> String {
             Datum::Text(_) => "string",
             Datum::Utf8Bytes(_) => "bytes",
             Datum::Decimal(..) => "confluent.type.Decimal",
+            Datum::Day(_) => "google.type.Date",
             Datum::Instant(_) => "google.protobuf.Timestamp",
             record => {
                 body += &protobuf_message(record, &nested);
@@ -245,6 +281,15 @@ fn protobuf_field(number: u64, value: &Datum) -> Vec<u8> {
         Datum::Decimal(unscaled, scale) => {
             bytes(number, &[bytes(1, &twos_complement(*unscaled)), integer(3, i64::from(*scale))].concat())
         }
+        Datum::Day(days) => {
+            let date = date(*days);
+            let fields = [
+                integer(1, date.year().into()),
+                integer(2, date.month().into()),
+                integer(3, date.day().into()),
+            ];
+            bytes(number, &fields.concat())
+        }
         Datum::Instant(millis) => {
             let seconds = integer(1, millis.div_euclid(1000));
             let nanos = integer(2, millis.rem_euclid(1000) * 1_000_000);
@@ -254,7 +299,7 @@ fn protobuf_field(number: u64, value: &Datum) -> Vec<u8> {
         Datum::List(elements) => {
             elements.iter().flat_map(|element| protobuf_field(number, element)).collect()
         }
-        Datum::Unset(_) => Vec::new(),
+        Datum::EmptyList(_) | Datum::Unset(_) => Vec::new(),
     }
 }
 

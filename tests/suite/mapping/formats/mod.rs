@@ -2,7 +2,7 @@
 //!
 //! A [`datum::Datum`] is the meaning of a record, and a [`encode::Format`] turns it into a schema and bytes.
 
-mod datum;
-mod encode;
+pub(super) mod datum;
+pub(super) mod encode;
 mod parameters;
 mod properties;
