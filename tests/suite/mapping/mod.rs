@@ -5,6 +5,7 @@ pub(crate) mod behaviour;
 mod beside_rows;
 mod binlog_events;
 pub(crate) mod capabilities;
+mod csv_conditions;
 mod debezium_types;
 mod envelopes;
 mod expressions;

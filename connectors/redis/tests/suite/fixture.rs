@@ -64,7 +64,7 @@ pub(crate) fn update(expected: Option<&str>, written: Option<&str>) -> EntryUpda
 pub(crate) struct Fixture {
     pub(crate) server: RedisServer,
     pub(crate) target: Redis,
-    sink: RedisSink,
+    pub(crate) sink: RedisSink,
 }
 
 impl Fixture {

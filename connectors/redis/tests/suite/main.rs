@@ -4,10 +4,13 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod atomicity;
+mod changed_keys;
+mod conditions;
 mod configuration;
 mod conformance;
 mod fixture;
 mod integrity;
+mod nulls;
 mod operations;
 mod server;
 mod times;

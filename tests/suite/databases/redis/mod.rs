@@ -2,6 +2,7 @@
 //! crate.
 
 mod guards;
+mod kept_expiry;
 mod memory;
 mod missing_rows;
 mod overtaken;

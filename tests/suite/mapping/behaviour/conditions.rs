@@ -7,6 +7,8 @@ cases!(
     bounds_compare_numbers_exactly,
     bound_decodes_a_decimal_that_has_a_schema,
     string_of_digits_in_a_change_event_is_not_compared,
+    declared_times_of_a_change_event_match_their_text,
+    number_that_marks_null_is_a_value_between_spaces,
     presence_and_patterns_select_records,
     delete_needs_only_its_key_and_keeps_the_order,
     delete_of_several_rows_deletes_all_or_none,
@@ -69,6 +71,37 @@ fn string_of_digits_in_a_change_event_is_not_compared() -> Case {
         .records([("1", "1234"), ("2", r#""1234""#), ("3", r#""100.50""#)].map(event))
         .rows(IDS, ["1", "3"])
         .bad([("t", 0, 1, "not_a_number", None)])
+}
+
+fn declared_times_of_a_change_event_match_their_text() -> Case {
+    let event = |(id, name, value)| {
+        let row = format!(
+            r#"{{"field":"after","type":"struct","fields":[{{"field":"id","type":"int32"}},
+            {{"field":"at","type":"int64","name":"{name}"}}]}}"#
+        );
+        let payload = format!(r#"{{"op":"c","before":null,"after":{{"id":{id},"at":{value}}}}}"#);
+        kv(id, &format!(r#"{{"schema":{{"type":"struct","fields":[{row}]}},"payload":{payload}}}"#))
+    };
+    let mappings = r#""t":[{"format":"debezium","delete":"none","unknown_fields":"ignore",
+        "when":{"value.after.at":["1970-01-01T00:00:01.000000","00:00:01.000000","infinity"]}},{"mode":"skip"}]"#;
+
+    // Debezium declares a local timestamp with the type of an instant.
+    let times = [
+        ("1", "org.apache.kafka.connect.data.Timestamp", "1000"),
+        ("2", "io.debezium.time.MicroTimestamp", "1000000"),
+        ("3", "io.debezium.time.MicroTime", "1000000"),
+        ("4", "io.debezium.time.MicroTimestamp", "9223372036825200000"),
+        ("5", "io.debezium.time.MicroTimestamp", "1000"),
+        ("6", "com.example.Count", "1000"),
+    ];
+    Case::new(TABLE, "").tables(mappings).records(times.map(event)).rows(IDS, ["1", "2", "3", "4"])
+}
+
+fn number_that_marks_null_is_a_value_between_spaces() -> Case {
+    let options = r#""format":"csv","fields":["id","a"],"null":"-1","key_from":"value",
+        "delete_when":{"value.a":{"exists":false}}"#;
+
+    Case::new(TABLE, options).records(["1,-1", "2, -1", "3, "].map(v)).rows(ROWS, ["2|-1"])
 }
 
 fn presence_and_patterns_select_records() -> Case {
