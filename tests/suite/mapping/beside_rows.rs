@@ -150,18 +150,20 @@ async fn the_siblings_of_a_nested_path_follow_the_policy() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_parent_rejects_the_rest_of_an_object_that_a_column_of_its_child_reads() {
+async fn an_explicit_error_of_either_mapping_rejects_the_rest_of_an_object_that_the_child_reads() {
+    const ERROR: &str = "unknown_fields = 'error'";
     let value = r#"{"id":1,"customer":{"id":5,"name":"Ada"},"cart":{"lines":[{"n":1}]}}"#;
     let mut pipeline = pipeline_with(&[r#"{"id":1,"customer":{"id":5},"cart":{"lines":[]}}"#, value]).await;
-    let child = "columns.id = 'value.customer.id', by_name = true, unknown_fields = 'error'";
 
-    for (parent, expected) in [
-        ("", "the data in customer.name is dropped"),
-        ("unknown_fields = 'column:rest'", "the data in customer.name is dropped"),
-        ("unknown_fields = 'error'", "no column is mapped to \"customer.name\""),
+    for (parent, child, expected) in [
+        ("", "", "the data in customer.name is dropped"),
+        ("unknown_fields = 'column:rest'", "", "the data in customer.name is dropped"),
+        ("", ERROR, "no column is mapped to \"customer.name\""),
+        (ERROR, "", "no column is mapped to \"customer.name\""),
     ] {
-        let text = output(&mut pipeline, &parent_and_child(parent, child), "check").await;
-        assert!(text.contains(expected), "{parent}: {text}");
+        let child = format!("columns.id = 'value.customer.id', by_name = true, {child}");
+        let text = output(&mut pipeline, &parent_and_child(parent, &child), "check").await;
+        assert!(text.contains(expected), "{parent}; {child}: {text}");
     }
 }
 

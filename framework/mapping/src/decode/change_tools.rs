@@ -1,6 +1,7 @@
 //! Recognizes the change events of tools that write plain JSON.
 //!
-//! This only selects notes and warnings. It never decides how a record is written.
+//! This only selects notes and warnings, and exempts an envelope from the search for unread fields. It never
+//! decides which rows a record has.
 
 use super::json;
 

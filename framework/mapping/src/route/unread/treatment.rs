@@ -1,12 +1,15 @@
-//! Decides what happens to an unread field. The first matching line applies:
+//! Decides what happens to an unread field.
 //!
-//! | The field | Result |
+//! Its *owners* are the mappings whose row has it, and its *readers* are those that read another part of its
+//! top-level object. The first matching line applies:
+//!
+//! | Case | Result |
 //! |---|---|
 //! | A column stores the whole row or value, or all owners ignore unknown fields. | Nothing |
-//! | The check of its row rejects or collects it. | Nothing |
-//! | It has data, and an owner, or a mapping with rows in its object, has an explicit `"error"`. | `Rejected` |
-//! | The check of its row would see it if `unknown_fields` were set. | `LeftOut` |
-//! | It has data, and the mappings that read a part of its object do not all ignore the rest. | `Dropped` |
+//! | The check of a row rejects or collects the field. | Nothing |
+//! | It has data, and an owner or a reader has an explicit `unknown_fields = "error"`. | `Rejected` |
+//! | The check of a row would see it if `unknown_fields` were set. | `LeftOut` |
+//! | It has data, unless it has readers and all of them ignore unknown fields. | `Dropped` |
 
 use super::{Search, starts_with};
 use crate::decode::change_tools::change_tool;
@@ -96,22 +99,21 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
         self.begins_at_value() && !self.step.mapping.section.is_debezium && input.has_rows() && is_event()
     }
 
+    /// A column for the whole value maps every field, even in a record without rows.
     fn is_rejected(&self) -> bool {
-        let mappings = || self.step.input.mappings();
-        let has_rows_in_object = |(_, mapping): &(usize, &Mapping<T>)| {
-            let rows = mapping.section.rows.as_deref().unwrap_or_default();
-            self.step.is_at_top() && starts_with(rows, &self.path[..1])
-        };
-
-        self.owners().chain(mappings().filter(has_rows_in_object)).any(|(_, mapping)| mapping.is_strict())
-            && !mappings().any(|(_, mapping)| mapping.stores_whole_value())
+        self.owners().chain(self.readers()).any(|(_, mapping)| mapping.is_strict())
+            && !self.step.input.mappings().any(|(_, mapping)| mapping.stores_whole_value())
     }
 
     fn is_ignored_by_readers(&self) -> bool {
-        let mappings = self.step.input.mappings().map(|(_, mapping)| mapping);
-        let readers =
-            Vec::from_iter(mappings.filter(|one| self.coverage_by(one, &self.path[..1]) != Coverage::None));
-        !readers.is_empty() && readers.iter().all(|reader| self.ignores(reader))
+        self.readers().next().is_some() && self.readers().all(|(_, reader)| self.ignores(reader))
+    }
+
+    fn readers(&self) -> impl Iterator<Item = (usize, &'s Mapping<T>)> {
+        self.step
+            .input
+            .mappings()
+            .filter(|(_, mapping)| self.coverage_by(mapping, &self.path[..1]) != Coverage::None)
     }
 }
 
