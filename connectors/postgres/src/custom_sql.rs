@@ -7,7 +7,7 @@ use sqlx::postgres::types::Oid;
 use sqlx::{Connection, Either, Executor, Statement as _, TypeInfo};
 
 use crate::catalog::{Table, TypeCatalog};
-use crate::parameter_types::ParameterTypes;
+use crate::parameter_types::{self, ParameterTypes};
 use crate::statement::single_row;
 use crate::store::Tx;
 use crate::value;
@@ -44,7 +44,8 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
     // PREPARE rejects a CALL, so its types cannot be checked again.
     if !oids.is_empty() && statement.verb != "CALL" {
         let oids = oids.iter().map(|oid| oid.0).collect();
-        table.parameter_types.push(ParameterTypes { first_column: 0, sql: text, oids });
+        let settings = parameter_types::restoring_query(tx).await?;
+        table.parameter_types.push(ParameterTypes { first_column: 0, sql: text, oids, settings });
     }
 
     let sql = block_command(&statement, &table, has_result);

@@ -26,6 +26,17 @@ pub(crate) struct ParameterTypes {
     /// The statement, with placeholders such as `$1`. It may end in a comment.
     pub(crate) sql: String,
     pub(crate) oids: Vec<u32>,
+    /// The result of [`restoring_query`] when the types were inferred.
+    pub(crate) settings: String,
+}
+
+/// Returns a query that restores the present role and search path. A trigger or a function may change these
+/// for the rest of its transaction, and the statement could then no longer be prepared.
+pub(crate) async fn restoring_query(tx: &mut Tx) -> Result<String, sqlx::Error> {
+    const QUERY: &str = "
+        SELECT format('SELECT FROM set_config(''role'', %L, true) AS r, set_config(''search_path'', %L, true) AS p',
+                      current_setting('role'), current_setting('search_path'))";
+    tx.sql().fetch_one(QUERY).await?.try_get(0)
 }
 
 /// Returns the distinct statements whose parameters these runs send.
@@ -41,15 +52,17 @@ pub(crate) fn used_by(runs: &[Run<'_>]) -> Vec<ParameterTypes> {
 /// Fails with `StaleCatalog` if a statement has other parameter types now. It takes one round trip, unless
 /// there are no statements.
 pub(crate) async fn check(tx: &mut Tx, statements: &[ParameterTypes]) -> Result<(), Failure> {
-    if statements.is_empty() {
-        return Ok(());
-    }
+    let Some(first) = statements.first() else { return Ok(()) };
 
-    let rows = tx.sql().fetch_all(query(statements).as_str()).await.map_err(|error| {
+    let rows = tx.sql().fetch_all(query(&first.settings, statements).as_str()).await.map_err(|error| {
         // A rollback does not deallocate the statements, so the session must not be used again.
         Failure { session_alive: false, ..Failure::from(error).context("checking the types of parameters") }
     })?;
-    let found = rows.iter().map(|row| row.try_get(0)).collect::<Result<BTreeSet<String>, _>>()?;
+    let found = rows
+        .iter()
+        .filter(|row| !row.is_empty())
+        .map(|row| row.try_get(0))
+        .collect::<Result<BTreeSet<String>, _>>()?;
 
     let is_unchanged = |(nth, statement): (usize, &ParameterTypes)| {
         let oids = Vec::from_iter(statement.oids.iter().map(u32::to_string));
@@ -62,8 +75,8 @@ pub(crate) async fn check(tx: &mut Tx, statements: &[ParameterTypes]) -> Result<
 }
 
 /// Returns a query whose rows have the name and the types of each statement, as in `name{23,1700}`. It has no
-/// DO block, which some roles may not run.
-fn query(statements: &[ParameterTypes]) -> String {
+/// DO block, which some roles may not run. Deferred triggers still see the settings that the writes have left.
+fn query(settings: &str, statements: &[ParameterTypes]) -> String {
     let mut prepare = String::new();
     let mut deallocate = String::new();
     for (nth, statement) in statements.iter().enumerate() {
@@ -72,7 +85,8 @@ fn query(statements: &[ParameterTypes]) -> String {
     }
 
     format!(
-        "{prepare} SELECT name || parameter_types::oid[]::text FROM pg_catalog.pg_prepared_statements \
-         WHERE starts_with(name, '{NAME_PREFIX}'){deallocate}"
+        "SAVEPOINT oncesink_check; {settings}; \
+         {prepare} SELECT name || parameter_types::oid[]::text FROM pg_catalog.pg_prepared_statements \
+         WHERE starts_with(name, '{NAME_PREFIX}'){deallocate}; ROLLBACK TO oncesink_check; RELEASE oncesink_check"
     )
 }

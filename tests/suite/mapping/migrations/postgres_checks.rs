@@ -44,6 +44,23 @@ async fn a_role_without_plpgsql_can_write_a_computed_column() {
 }
 
 #[tokio::test]
+async fn a_statement_may_change_the_search_path_and_the_role_of_its_transaction() {
+    let schema = schema_with(
+        "CREATE TABLE t (a integer);
+         CREATE FUNCTION leave() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+             PERFORM set_config('search_path', 'nowhere', true), set_config('role', 'pg_monitor', true);
+             RETURN NULL;
+         END $$;
+         CREATE TRIGGER leave AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION leave()",
+    )
+    .await;
+    let mut writer = connect(schema.url(), "sql = 'INSERT INTO t VALUES (:a)'").await.unwrap();
+
+    assert_eq!(write(&mut writer, &ONE).await, Ok(Vec::new()));
+    assert_eq!(rows(&schema).await, ["1"]);
+}
+
+#[tokio::test]
 async fn all_parameters_are_checked_in_one_round_trip() {
     let mut round_trips = Vec::new();
     for parameter in ["1", ":a"] {
@@ -67,7 +84,7 @@ async fn a_cancelled_check_does_not_block_its_session_in_a_pooler() {
         "CREATE TABLE t (a integer);
          CREATE SEQUENCE checks;
          CREATE FUNCTION cancel_first_check() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
-             IF starts_with(current_query(), 'PREPARE') THEN
+             IF starts_with(current_query(), 'SAVEPOINT oncesink_check') THEN
                  IF nextval('checks') = 1 THEN PERFORM pg_cancel_backend(pg_backend_pid()), pg_sleep(100); END IF;
              END IF;
              RETURN true;
