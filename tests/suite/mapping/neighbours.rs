@@ -148,6 +148,20 @@ async fn a_null_with_a_numeric_default_stays_a_number_on_mysql() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_numeric_default_stays_text_for_an_enum_and_a_whole_document_on_mysql() {
+    for (column, sql, expected) in [
+        ("enum('0','1','2')", "COALESCE(:a, 1)", "1"),
+        ("json", "COALESCE(:a, 0)", "0"),
+        ("json", "JSON_ARRAY(COALESCE(:a, 0))", "[0]"),
+    ] {
+        let setup = format!("CREATE TABLE t (v {column})");
+        let (bad, rows) =
+            load::<Mysql>(&setup, &format!("columns.v.sql = {sql:?}"), &[r#"{"a":null}"#], 1).await;
+        assert!(bad.is_empty() && rows == [expected], "{column} from {sql}: {bad:?} {rows:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_padded_string_finds_its_char_key_once_it_is_trimmed_on_mysql() {
     let setup = "CREATE TABLE t (k char(5) PRIMARY KEY); INSERT INTO t VALUES ('a'), ('b')";
     let mapping = "sql = 'DELETE FROM t WHERE k = RTRIM(:k)'";

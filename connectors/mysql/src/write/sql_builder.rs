@@ -68,11 +68,19 @@ impl<'p> SqlBuilder<'p> {
             return self.cell(column, row.cell(column));
         };
 
+        // An enum or a set would take a number for a position, and a JSON column rejects one.
+        let takes_number = match self.table_changes.table.kind(column) {
+            Some(ColumnType::Enum(_) | ColumnType::Set(_)) => false,
+            Some(ColumnType::Json { .. }) => !expression.begins_with_default(),
+            _ => true,
+        };
+
         let mut occurrence = 0;
         let text = expression.sql(|parameter| {
             // A null is cast to text, which would make the default beside it text too. Elsewhere the cast
             // must stay, because many text functions reject a bare NULL as a binary string.
-            let is_bare_null = row.cell(parameter).is_none() && expression.defaults_to_number(occurrence);
+            let is_bare_null =
+                takes_number && row.cell(parameter).is_none() && expression.defaults_to_number(occurrence);
             occurrence += 1;
             if is_bare_null {
                 return "NULL".to_owned();

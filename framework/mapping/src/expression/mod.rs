@@ -61,6 +61,12 @@ impl ColumnExpression {
         default.contains(|c: char| c.is_ascii_digit()) && default.trim().parse::<f64>().is_ok()
     }
 
+    /// Returns whether the expression begins with such a call, which is then no argument of another function.
+    pub fn begins_with_default(&self) -> bool {
+        self.defaults_to_number(0)
+            && self.pieces[0].0.split('(').filter(|part| !part.trim().is_empty()).count() == 1
+    }
+
     /// Returns whether the expression is evaluated for rows that have these columns.
     pub fn applies_to(&self, columns: &[usize]) -> bool {
         self.parameters.clone().all(|parameter| columns.contains(&parameter))
