@@ -4,8 +4,8 @@
 //! number 7, it would store `"007"` as 7. A statement is therefore prepared once for each combination of the
 //! kinds of its values. Literals would not do, because they change how the server rounds.
 //!
-//! Invariants: a script executes only what it has prepared itself. All scripts use the same [`NAMES_MAX`]
-//! names, so a session never holds more custom statements than that.
+//! Invariants: a script executes only what it has prepared itself. All scripts use the same names,
+//! so a session on MySQL never holds more than [`NAMES_MAX`] custom statements. MariaDB needs one for each text.
 
 use crate::value::any::ValueKind;
 
@@ -32,9 +32,9 @@ impl PreparedStatements {
     }
 
     /// Returns the name under which a new statement must be prepared. It may replace an earlier statement.
-    pub(super) fn add(&mut self, text: &str, kinds: Vec<ValueKind>) -> String {
+    pub(super) fn add(&mut self, text: &str, kinds: Vec<ValueKind>, is_mariadb: bool) -> String {
         let name = match self.0.len() {
-            NAMES_MAX => self.0.remove(0).name,
+            NAMES_MAX if !is_mariadb => self.0.remove(0).name,
             used => format!("oncesink_{used}"),
         };
         self.0.push(Prepared { name: name.clone(), text: text.to_owned(), kinds });
@@ -51,11 +51,11 @@ mod tests {
     #[test]
     fn a_statement_beyond_the_limit_replaces_the_one_that_was_unused_for_longest() {
         let mut prepared = PreparedStatements::default();
-        let frequent = prepared.add("frequent", vec![ValueKind::Null]);
+        let frequent = prepared.add("frequent", vec![ValueKind::Null], false);
 
         let mut names = BTreeSet::from([frequent.clone()]);
         for nth in 0..100 {
-            names.insert(prepared.add(&nth.to_string(), Vec::new()));
+            names.insert(prepared.add(&nth.to_string(), Vec::new(), false));
             assert_eq!(prepared.find("frequent", &[ValueKind::Null]).as_ref(), Some(&frequent));
         }
 

@@ -300,7 +300,7 @@ impl<'p> Script<'p> {
         }
 
         // `@oncesink` is a scratch variable. Its value is needed only until PREPARE has read it.
-        let name = self.prepared.add(text, kinds);
+        let name = self.prepared.add(text, kinds, self.is_mariadb);
         let set = format!("SET @oncesink = _utf8mb4 X'{}'", hex::encode(text));
         self.add(step, Command::new(set), Check::Nothing);
         self.add(step, Command::new(format!("PREPARE {name} FROM @oncesink")), Check::Nothing);
