@@ -11,6 +11,8 @@ use crate::store::Tx;
 /// `$1` is the table, and `$2` says whether the store is in replica mode. Columns are matched by name, because
 /// a partition can number them differently.
 ///
+/// A column can also be NOT NULL in only one partition, or through the base of its domain.
+///
 /// A default that calls a function other than `now` may generate IDs.
 const BEHAVIOUR: &str = r#"
     WITH tree AS (SELECT $1::oid || @partitions AS oids),
@@ -18,7 +20,7 @@ const BEHAVIOUR: &str = r#"
                      WHERE k.conrelid = ANY ((SELECT oids FROM tree)::oid[])),
     indexes AS (SELECT i.* FROM pg_catalog.pg_index i
                  WHERE i.indrelid = ANY ((SELECT oids FROM tree)::oid[]) AND (i.indisunique OR i.indisexclusion)),
-    defaults AS (SELECT a.attrelid, a.attnum, a.attgenerated, a.attidentity,
+    defaults AS (SELECT a.attrelid, a.attnum, a.attname, a.atttypid, a.attgenerated, a.attidentity,
                         (SELECT t.typtype FROM pg_catalog.pg_type t WHERE t.oid = a.atttypid),
                         (SELECT pg_get_expr(d.adbin, d.adrelid) FROM pg_catalog.pg_attrdef d
                           WHERE d.adrelid = a.attrelid AND d.adnum = a.attnum) AS sql
@@ -40,6 +42,13 @@ const BEHAVIOUR: &str = r#"
                   WHERE contype = 'c' AND (conrelid = $1 OR coninhcount = 0)) AS checks,
            array_to_string(ARRAY(SELECT concat_ws(' ', pg_get_expr(p.polqual, p.polrelid), pg_get_expr(p.polwithcheck, p.polrelid))
                                    FROM pg_catalog.pg_policy p WHERE p.polrelid = $1 AND p.polcmd IN ('a', 'r', '*')), ' ') AS policies,
+           ARRAY(SELECT UNNEST(ARRAY(SELECT a.attname::text FROM pg_catalog.pg_attribute a WHERE a.attrelid = relation AND a.attnotnull))
+                   FROM UNNEST((SELECT oids FROM tree)) AS relation
+                 UNION SELECT attname::text FROM defaults WHERE typtype = 'd' AND EXISTS (
+                     WITH RECURSIVE domains (oid) AS (
+                         SELECT atttypid
+                         UNION SELECT (SELECT b.typbasetype FROM pg_catalog.pg_type b WHERE b.oid = domains.oid) FROM domains)
+                     SELECT FROM pg_catalog.pg_type t WHERE t.oid = ANY (ARRAY(SELECT oid FROM domains)) AND t.typnotnull)) AS not_null,
            EXISTS (SELECT FROM defaults WHERE attidentity <> '' OR sql LIKE '%nextval(%') AS has_sequences,
            ARRAY(SELECT c.relname::text FROM pg_catalog.pg_class c
                   WHERE c.oid = ANY (ARRAY(SELECT confrelid FROM constraints WHERE contype = 'f' AND NOT $2))) AS parents"#;
@@ -70,7 +79,15 @@ pub(super) async fn read(tx: &mut Tx, table: &mut Table, mut rules: NewRowRules)
 
     rules.checks = row.try_get("checks")?;
     behaviour.columns_with_default.clone_from(&rules.with_default);
-    behaviour.not_null_columns.clone_from(&rules.not_null);
+    let is_null =
+        |column: &usize| table.omissions[*column].default.as_ref().is_some_and(|sql| sql.starts_with("NULL"));
+    behaviour.typed_null_defaults = rules.with_default.iter().copied().filter(is_null).collect();
+
+    let not_null: Vec<String> = row.try_get("not_null")?;
+    let is_not_null =
+        |column: &usize| rules.not_null.contains(column) || not_null.contains(&table.columns[*column].name);
+    behaviour.not_null_columns = (0..table.columns.len()).filter(is_not_null).collect();
+
     behaviour.insert_triggers = rules.insert_triggers(&POSTGRES, &table.columns, behaviour);
 
     if row.try_get("has_sequences")? {

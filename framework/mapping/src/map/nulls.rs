@@ -62,10 +62,11 @@ impl<T: Table> Mapping<T> {
         let is_named_elsewhere =
             || section.columns_of_others.iter().any(|(naming, other)| naming.matches(other, name));
 
-        section.optional
-            && !self.table.behaviour().columns_with_default.contains(&column)
-            && self.own_optional(column) != Some(false)
-            && !is_named_elsewhere()
+        let behaviour = self.table.behaviour();
+        let has_default = behaviour.columns_with_default.contains(&column)
+            && !behaviour.typed_null_defaults.contains(&column);
+
+        section.optional && !has_default && self.own_optional(column) != Some(false) && !is_named_elsewhere()
     }
 
     /// Returns the option `optional` in the entry of a column or a parameter.

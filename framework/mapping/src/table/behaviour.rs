@@ -33,6 +33,8 @@ pub struct TableBehaviour {
     pub checked_columns: Vec<usize>,
     /// The columns that have a default other than NULL.
     pub columns_with_default: Vec<usize>,
+    /// Those of them whose default is only NULL with a cast, as Postgres stores it for a type with a length.
+    pub typed_null_defaults: Vec<usize>,
     /// The columns that must not be NULL. [`Column::not_null`] omits those that a trigger may fill.
     pub not_null_columns: Vec<usize>,
 }
@@ -48,6 +50,7 @@ pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     locks_gaps: false,
     checked_columns: Vec::new(),
     columns_with_default: Vec::new(),
+    typed_null_defaults: Vec::new(),
     not_null_columns: Vec::new(),
 };
 

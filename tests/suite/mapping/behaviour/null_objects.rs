@@ -6,6 +6,7 @@ cases!(
     null_object_clears_its_columns_and_a_missing_one_keeps_them,
     later_path_wins_over_a_null_object,
     null_object_leaves_not_null_columns_and_totals_alone,
+    null_object_leaves_not_null_domains_and_partitions_alone only postgres "only Postgres has them",
     null_object_is_no_key_and_no_version,
     expression_gets_a_null_object_only_with_all_its_parameters,
     null_object_clears_only_inside_the_row_of_a_change_event,
@@ -68,6 +69,17 @@ fn null_object_leaves_not_null_columns_and_totals_alone() -> Case {
     .then_on(Database::Mysql, "CREATE TRIGGER touch BEFORE UPDATE ON t FOR EACH ROW SET NEW.touched = 1")
     .records([kv("1", r#"{"o":{"n":3}}"#), kv("1", r#"{"o":null}"#)])
     .rows("SELECT kept, filled, computed, total, cleared FROM t", ["3|3|4|3|null"])
+}
+
+fn null_object_leaves_not_null_domains_and_partitions_alone() -> Case {
+    Case::new(
+        "CREATE DOMAIN present AS integer NOT NULL; CREATE DOMAIN amount AS present;
+         CREATE TABLE t (id integer PRIMARY KEY, a amount DEFAULT 0, b integer DEFAULT 0) PARTITION BY RANGE (id);
+         CREATE TABLE part PARTITION OF t (b NOT NULL) DEFAULT",
+        &format!(r#"{UPSERT},"columns":{{"a":"value.o.n","b":"value.o.n"}}"#),
+    )
+    .records([kv("1", r#"{"o":{"n":3}}"#), kv("1", r#"{"o":null}"#)])
+    .rows("SELECT a, b FROM t", ["3|3"])
 }
 
 fn null_object_is_no_key_and_no_version() -> Case {

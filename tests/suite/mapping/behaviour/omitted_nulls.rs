@@ -14,9 +14,9 @@ const OPTIONAL: &str = r#""mode":"upsert","delete":"none","optional":true"#;
 
 fn optional_mapping_covers_nullable_columns_without_a_default() -> Case {
     Case::new(
-        "CREATE TABLE t (id integer PRIMARY KEY, plain integer, nested integer, required integer NOT NULL,
-                         filled integer DEFAULT 7, own integer DEFAULT 7, protected integer, excluded integer,
-                         rest json);
+        "CREATE TABLE t (id integer PRIMARY KEY, plain varchar(9) DEFAULT NULL, nested integer,
+                         required integer NOT NULL, filled integer DEFAULT 7, own integer DEFAULT 7,
+                         protected integer, excluded integer, rest json);
          INSERT INTO t VALUES (1, 1, 1, 1, 1, 1, 1, 1, '[1]')",
         &format!(
             r#"{OPTIONAL},"exclude":["excluded"],"unknown_fields":"column:rest",
