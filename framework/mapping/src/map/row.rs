@@ -31,6 +31,7 @@ use super::mapping::Mapping;
 use super::projection::UnmappedFields;
 use super::row_fields::RowFields;
 use super::source::ColumnSource;
+use crate::batch::encode::append_key;
 use crate::batch::merge::RowVersion;
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
 use crate::decode::arena::RecordArena;
@@ -38,7 +39,7 @@ use crate::decode::error::RecordError;
 use crate::decode::object::{FieldValue, ObjectReader};
 use crate::decode::schema::Schema;
 use crate::route::step::{RecordResult, RowAction, RowStep};
-use crate::table::column::Table;
+use crate::table::column::{AcceptedValueKind, Table};
 use crate::value::Value;
 
 /// What one of a column's alternative field paths has found outside the rows. It is the same for all rows of
@@ -160,7 +161,8 @@ impl<'b> RowBuilder<'b> {
         }
     }
 
-    /// Returns the key of a step without checking its row, or `None` if the key cannot be converted.
+    /// Returns the converted key of a step without checking its row, or `None` if it cannot be converted. Text
+    /// stays as it is spelled, whatever its collation is.
     pub(crate) fn build_key<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Option<Vec<u8>> {
         self.read_fields(step).ok()?;
         self.fill_cells(step).ok()?;
@@ -168,7 +170,16 @@ impl<'b> RowBuilder<'b> {
             self.remove_null_characters(step.mapping);
         }
 
-        self.key(step).ok()
+        let table = &*step.mapping.table;
+        let mut key = Vec::new();
+        for column in &step.mapping.key {
+            let encoded = self.encoded(step, *column).ok()??;
+            append_key(table, *column, &encoded, &mut key);
+            if table.columns()[*column].takes == AcceptedValueKind::Text {
+                key.extend(encoded);
+            }
+        }
+        Some(key)
     }
 
     /// Finds and converts the value of each column that has a source.

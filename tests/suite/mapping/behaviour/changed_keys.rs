@@ -46,5 +46,5 @@ fn update_to_a_key_that_the_collation_finds_equal_keeps_its_row() -> Case {
             update(r#""Ada ""#, r#""Ada""#),
             update(r#""Ada""#, r#""ada""#),
         ])
-        .rows("SELECT lower(trim(k)), n FROM t", ["ada|2"])
+        .rows("SELECT trim(k), n FROM t", ["ada|2"])
 }
