@@ -56,4 +56,13 @@ async fn a_first_line_with_an_empty_value_is_data() {
     assert_eq!(stored(&lines, "", "column_2").await, ["'Alma'", "'Bris'"]);
     assert_eq!(stored(&lines, "--csv-fields id,name,port", "name").await, ["'Alma'", "'Bris'"]);
     assert_eq!(stored(&[",,unknown", "1,Bris,9"], "", "column_3").await, ["'unknown'", "'9'"]);
+    assert_eq!(stored(&["Ada,,absent", "Bo,x,9"], "", "column_3").await, ["'absent'", "'9'"]);
+}
+
+#[tokio::test]
+async fn a_first_line_without_any_of_the_given_names_is_data() {
+    assert_eq!(
+        stored(&["Ada,absent", "Bo,9"], "--csv-fields name,score", "score").await,
+        ["'absent'", "'9'"]
+    );
 }

@@ -71,7 +71,7 @@ impl CsvFormat {
             format.header = CsvHeaderPolicy::Skip;
         }
 
-        if let Some(header) = format.find_header(records) {
+        if let Some(header) = format.find_header(records, !names.is_empty()) {
             if names.is_empty() {
                 format.take_names(&header);
             }
@@ -114,9 +114,10 @@ impl CsvFormat {
     }
 
     /// Returns a header. Skipping a line of data would lose it, so a header must begin its partition, and
-    /// consist of distinct words and at most one empty name. One of the words must be the name of its field, or
-    /// stand above a field that otherwise has only numbers or dates.
-    fn find_header(&self, records: &[Record<'_>]) -> Option<CsvLine<'static>> {
+    /// consist of distinct words, apart from an empty first name. One of the words must be the name of its field,
+    /// or stand above a field that otherwise has only numbers or dates. If the user has named the fields, the
+    /// latter counts only beside an empty name.
+    fn find_header(&self, records: &[Record<'_>], has_names: bool) -> Option<CsvLine<'static>> {
         let lines = self.complete_lines(records);
         let is_word = |text: &str| {
             text.starts_with(|first: char| first.is_alphabetic() || first == '_') && !MARKERS.contains(&text)
@@ -124,22 +125,24 @@ impl CsvFormat {
         let mut partitions = HashSet::new();
         records.iter().filter(|record| partitions.insert(record.partition())).find_map(|record| {
             let first = self.sampled_lines(record)?.into_iter().next()?;
-            let names: Vec<&str> = first.iter().filter_map(SampledValue::non_empty).map(str::trim).collect();
-            let words: HashSet<&str> = names.iter().copied().filter(|name| is_word(name)).collect();
+            let names = first.iter().filter_map(SampledValue::non_empty).map(str::trim);
+            let words: HashSet<&str> = names.filter(|name| is_word(name)).collect();
             let has_no_other_word = |nth: usize| {
                 let others = lines.iter().filter(|line| **line != first);
                 let mut values = others.filter_map(|line| line[nth].non_empty()).peekable();
                 values.peek().is_some() && !values.any(|text| is_word(text.trim()))
             };
+            let begins_empty = first.first()?.non_empty().is_none();
             let is_name = |nth: usize| {
                 let word = first[nth].non_empty().map(str::trim);
                 word.is_some_and(|word| {
-                    word.eq_ignore_ascii_case(&self.fields[nth]) || has_no_other_word(nth)
+                    word.eq_ignore_ascii_case(&self.fields[nth])
+                        || ((begins_empty || !has_names) && has_no_other_word(nth))
                 })
             };
 
             let width = self.fields.len();
-            let has_words = first.len() == width && words.len() == names.len() && words.len() + 1 >= width;
+            let has_words = first.len() == width && words.len() + usize::from(begins_empty) == width;
             let owned = |value: &SampledValue<'_>| value.text.as_deref().map(|text| text.to_owned().into());
             (has_words && (0..width).any(is_name)).then(|| first.iter().map(owned).collect())
         })
