@@ -354,3 +354,13 @@ async fn sinks_that_share_their_topics_both_read_one_that_is_created_later() {
         assert_eq!(sinks.writes("items").await, ["1:2", "2:2"], "{topics}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_topic_that_moves_with_its_own_table_gets_the_same_refusal() {
+    let sinks = Sinks::<Sqlite>::new(INSERT, "table.table = 'audit'").await;
+    let options = format!("{INSERT}\ntables.'{}'.table = 'audit'", sinks.moved);
+
+    let output = sinks.merged(&options, RUN).await;
+    assert_eq!(output.code, 3, "{}", output.err);
+    assert!(output.err.contains(REFUSAL) && !output.err.contains("group:"), "{}", output.err);
+}

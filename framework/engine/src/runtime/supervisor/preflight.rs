@@ -311,10 +311,19 @@ async fn refuse_unsafe_start<S: Store, K: Sink<S>>(
     let inherited_tables =
         checks.find_inherited_tables(opened, &topics.partitions, &findings.takeover).await?;
 
-    checks.refuse_duplicates(opened, &topics.partitions, &findings.takeover, &without_offsets).await?;
-    let possibly_moved = checks
+    let duplicates =
+        checks.refuse_duplicates(opened, &topics.partitions, &findings.takeover, &without_offsets).await;
+    let moved = checks
         .refuse_moved_topics(opened, &topics.partitions, &findings.takeover, &without_offsets, identity)
-        .await?;
+        .await;
+    let possibly_moved = match (duplicates, moved) {
+        // A group that has offsets was not renamed, so a move is the better explanation.
+        (Err(_), Err(moved)) if !retry.database(|| store.group_identities()).await?.is_empty() => {
+            return Err(moved);
+        }
+        (duplicates, moved) => duplicates.and(moved)?,
+    };
+
     retry.database(|| check_connector::<S, K>(store, settings, is_real_start)).await?;
     Ok(CheckedHandover { handover, findings, inherited_tables, without_offsets, possibly_moved })
 }

@@ -102,8 +102,8 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
                 "sinks.{name}: {table} {finding}, and group {:?} has no stored offset for it, so reading from {} \
                  could duplicate them. If Kafka Connect or another consumer wrote them, set sinks.{name}.start = \
                  \"group:connect-NAME\" to its group, which skips the records before its last commit, and repeats \
-                 any that it wrote later. For unrelated rows (into_rows), a renamed group or lost offsets, see \
-                 {FILLED_TABLES}{copy_advice}",
+                 any that it wrote later. For unrelated rows (into_rows), a renamed group, a moved topic or lost \
+                 offsets, see {FILLED_TABLES}{copy_advice}",
                 settings.group, settings.start
             )));
         }
