@@ -91,6 +91,16 @@ async fn other_policies_warn_about_a_record_without_rows_until_it_is_skipped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_column_for_the_whole_value_does_not_hide_a_record_that_lacks_its_rows() {
+    let mut pipeline = pipeline_with(&[PAID, r#"{"name":"x"}"#]).await;
+
+    let text =
+        output(&mut pipeline, "{ table = 'lines', rows = 'value.paid', columns.rest = 'value' }", "check")
+            .await;
+    assert!(text.contains("the whole record is dropped, with its data in name"), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_record_that_replaces_its_rows_with_none_is_not_called_dropped() {
     let mut pipeline = pipeline_with(&[r#"{"id":1,"lines":[],"note":"x"}"#]).await;
     let mapping = "{ table = 'lines', rows = 'value.lines', mode = 'replace', key = ['id'], key_from = 'value', \

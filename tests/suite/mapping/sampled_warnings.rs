@@ -43,6 +43,10 @@ async fn members_of_a_oneof_that_clear_each_other_are_reported() {
     let mut pipeline = pipeline_with(&[paid, sent]).await;
     assert!(warns(&mut pipeline, &merging, "check", WARNING).await);
 
+    let split =
+        format!("{{ {UPSERT}, columns.a = 'value.paid.n' }}, {{ {UPSERT}, columns.b = 'value.sent.n' }}");
+    assert!(warns(&mut pipeline, &split, "check", WARNING).await);
+
     let optional_columns = format!(
         "{{ {UPSERT}, columns.a = {{ from = 'value.paid.n', optional = true }}, \
          columns.b = {{ from = 'value.sent.n', optional = true }} }}"
@@ -199,7 +203,7 @@ async fn rest_of_a_partly_read_object_is_reported_or_rejected_until_it_is_exclud
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn skips_deletes_and_envelopes_have_no_unread_fields() {
+async fn skips_deletes_envelopes_and_tested_decimals_have_no_unread_fields() {
     const STRICT: &str = "unknown_fields = 'error'";
     let event = r#"{"op":"c","before":null,"after":{"id":1},"source":{"table":"t","lsn":7}}"#;
     let dms = r#"{"data":{"id":1},"metadata":{"record-type":"data","operation":"insert","table-name":"t"}}"#;
@@ -209,6 +213,16 @@ async fn skips_deletes_and_envelopes_have_no_unread_fields() {
         (nested, format!("{{ mode = 'skip', when.'value.o.n' = 1 }}, {{ table = 't', {STRICT} }}")),
         (nested, format!("{{ {UPSERT}, delete_when.'value.o.n' = 1, {STRICT} }}")),
         (event, format!("{{ table = 't', format = 'debezium', when.'value.source.table' = 't', {STRICT} }}")),
+        (
+            event,
+            format!(
+                "{{ table = 't', columns.id = 'value.after.id', when.'value.source.table' = 't', exclude = ['op', 'before'], {STRICT} }}"
+            ),
+        ),
+        (
+            r#"{"id":1,"p":{"scale":0,"value":"AQ=="}}"#,
+            format!("{{ table = 't', when.'value.p'.exists = true, {STRICT} }}"),
+        ),
         (dms, "{ table = 't', rows = 'value.data', when.'value.metadata'.exists = true }".to_owned()),
     ] {
         let mut pipeline = pipeline_with(&[value]).await;
@@ -222,7 +236,7 @@ async fn skips_deletes_and_envelopes_have_no_unread_fields() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn exclude_also_covers_a_field_outside_the_rows() {
-    let mut pipeline = pipeline_with(&[r#"{"note":"x","lines":[{"id":1}]}"#]).await;
+    let mut pipeline = pipeline_with(&[r#"{"note":"x","lines":[{"id":1}]}"#, r#"{"note":"y"}"#]).await;
 
     for policy in ["by_name = true", "unknown_fields = 'error'"] {
         let mapping =

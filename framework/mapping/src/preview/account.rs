@@ -147,8 +147,9 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
     report.has_conditions = topic
         .mappings()
         .any(|mapping| !mapping.section.when.is_empty() || mapping.section.delete_when.is_some());
-    report.has_ambiguous_columns =
-        topic.mappings().any(needs_sample) || super::conditions::needs_sample(topic);
+    report.has_ambiguous_columns = topic.mappings().any(needs_sample)
+        || super::conditions::needs_sample(topic)
+        || super::cleared::needs_sample(topic);
     // A sink that continues another program's table must use the same time zone as that program.
     report.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
 }
@@ -159,14 +160,12 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
 /// - Neither the source nor the target applies a cascading foreign key.
 /// - An entry of `exclude` is misspelled.
 /// - A time is shifted or merged with another, a label has moved, or a null hides a value.
-/// - A column is cleared by mistake.
 fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
     ambiguous::columns(mapping).next().is_some()
         || mapping.has_source_version()
         || disabled_actions(mapping).next().is_some()
         || !mapping.section.excluded.is_empty()
         || super::evident::needs_sample(mapping)
-        || super::cleared::needs_sample(mapping)
 }
 
 impl<'r> TopicSample<'r> {

@@ -16,94 +16,94 @@ use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
-/// Returns whether a mapping can erase a stored value in this way.
-pub(super) fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
-    mapping.null_groups.len() > 1 || (mapping.mode.folds() && !mapping.covered_by_optional.is_empty())
+/// Returns whether the mappings of a topic can erase a stored value in this way.
+pub(super) fn needs_sample<T: Table>(topic: &TopicRoutes<T>) -> bool {
+    topic.mappings().flat_map(|mapping| &mapping.null_groups).nth(1).is_some()
+        || topic.mappings().any(|mapping| mapping.mode.folds() && !mapping.covered_by_optional.is_empty())
 }
 
 pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<NamedWarning> {
-    if !topic.mappings().any(needs_sample) {
+    if !needs_sample(topic) {
         return Vec::new();
     }
 
     let arena = RecordArena::default();
     let mut reader = RecordReader::new(topic, &arena);
-    let mut samples = BTreeMap::<usize, ClearedSample>::new();
-    for record in records {
+    // For each optional mapping, the covered columns for which no row has had a field.
+    let mut omitted = BTreeMap::<usize, Vec<usize>>::new();
+    let mut tables = BTreeMap::<String, ObjectSample>::new();
+    for (nth, record) in records.iter().enumerate() {
         // Errors are ignored here, because a bad record is reported when it is written.
         let _ = reader.read(record, |step, row| {
-            if step.action == RowAction::Write && needs_sample(step.mapping) {
-                samples.entry(step.section).or_default().add(step, row);
+            let mapping = step.mapping;
+            if step.action != RowAction::Write || !mapping.mode.folds() {
+                return Ok(());
+            }
+
+            if mapping.section.optional {
+                let columns =
+                    omitted.entry(step.section).or_insert_with(|| mapping.covered_by_optional.clone());
+                columns.retain(|column| row.implied_nulls.contains(&(*column, NullCause::Optional)));
+            } else {
+                tables.entry(mapping.table.display()).or_default().add(nth, step, row);
             }
             Ok(())
         });
     }
 
-    let warning = |(section, sample): (usize, ClearedSample)| {
-        let mapping = topic.sections[section].mapping()?;
-        if mapping.section.optional { sample.always_omitted(mapping) } else { sample.alternatives(mapping) }
-    };
-    samples.into_iter().filter_map(warning).collect()
+    let omitted = omitted
+        .into_iter()
+        .filter_map(|(section, columns)| always_omitted(topic.sections[section].mapping()?, &columns));
+    omitted.chain(tables.iter().filter_map(|(table, sample)| sample.alternatives(table))).collect()
 }
 
-/// What the rows of one mapping have had.
+/// Returns the warning for covered columns that no row fills. Another program may write them.
+fn always_omitted<T: Table>(mapping: &Mapping<T>, columns: &[usize]) -> Option<NamedWarning> {
+    columns.first()?;
+
+    let table = mapping.table.display();
+    let text = format!(
+        "{table}: no sampled record has a field for {}, so optional = true writes NULL there in each row. See \
+         \"Producers that omit nulls\" in docs/guides/upserts-and-deletes.md",
+        names::list(columns.iter().map(|column| mapping.table.columns()[*column].name.as_str()))
+    );
+    Some(NamedWarning { name: format!("optional columns of {table}"), text })
+}
+
+/// The objects on the field paths of one table's columns.
 #[derive(Default)]
-struct ClearedSample {
-    /// The columns that the mapping's option `optional` covers, and for which some row had a field.
-    present: BTreeSet<usize>,
+struct ObjectSample {
     /// The objects whose null has cleared a column.
     clearing: BTreeSet<String>,
-    /// Each combination of objects that were set in one row.
-    combinations: BTreeSet<BTreeSet<String>>,
+    /// For each object, the indices of the records in which it is set.
+    set_in: BTreeMap<String, BTreeSet<usize>>,
 }
 
-impl ClearedSample {
-    fn add<'b, T: Table>(&mut self, step: &RowStep<'_, 'b, T>, row: &RowBuilder<'b>) {
+impl ObjectSample {
+    fn add<'b, T: Table>(&mut self, record: usize, step: &RowStep<'_, 'b, T>, row: &RowBuilder<'b>) {
         let mapping = step.mapping;
-        let has_field = |column: &&usize| !row.implied_nulls.contains(&(**column, NullCause::Optional));
-        self.present.extend(mapping.covered_by_optional.iter().filter(has_field));
-
-        let mut set = BTreeSet::new();
         for column in mapping.null_groups.iter().cloned().flatten() {
             let is_cleared = row.implied_nulls.contains(&(column, NullCause::NullObject));
             for source in mapping.sources[column].iter().flat_map(ColumnSource::each) {
                 for (depth, object) in row.objects_on_path(step, source) {
+                    let name = object_name(mapping, source, depth);
                     if !object.value.is_null() {
-                        set.insert(object_name(mapping, source, depth));
+                        self.set_in.entry(name).or_default().insert(record);
                     } else if is_cleared {
-                        self.clearing.insert(object_name(mapping, source, depth));
+                        self.clearing.insert(name);
                     }
                 }
             }
         }
-        self.combinations.insert(set);
-    }
-
-    /// Returns the warning for covered columns that no row fills. Another program may write them.
-    fn always_omitted<T: Table>(&self, mapping: &Mapping<T>) -> Option<NamedWarning> {
-        let omitted = mapping.covered_by_optional.iter().filter(|column| !self.present.contains(column));
-        let omitted = Vec::from_iter(omitted.map(|column| mapping.table.columns()[*column].name.as_str()));
-        omitted.first()?;
-
-        let table = mapping.table.display();
-        let text = format!(
-            "{table}: no sampled record has a field for {}, so optional = true writes NULL there in each row. \
-             See \"Producers that omit nulls\" in docs/guides/upserts-and-deletes.md",
-            names::list(omitted.into_iter())
-        );
-        Some(NamedWarning { name: format!("optional columns of {table}"), text })
     }
 
     /// Returns the warning for objects that exclude each other, as the members of a `oneof` do.
-    fn alternatives<T: Table>(&self, mapping: &Mapping<T>) -> Option<NamedWarning> {
-        let are_set =
-            |one, other| self.combinations.iter().any(|set| set.contains(one) && set.contains(other));
-        let objects = Vec::from_iter(self.clearing.iter().filter(|object| are_set(*object, *object)));
-        let alternatives = objects.iter().filter(|one| objects.iter().any(|other| !are_set(**one, *other)));
-        let alternatives = Vec::from_iter(alternatives.map(|object| object.as_str()));
+    fn alternatives(&self, table: &str) -> Option<NamedWarning> {
+        let objects = || self.set_in.iter().filter(|(name, _)| self.clearing.contains(*name));
+        let alternatives = objects().filter(|(_, one)| objects().any(|(_, other)| one.is_disjoint(other)));
+        let alternatives = Vec::from_iter(alternatives.map(|(name, _)| name.as_str()));
         alternatives.first()?;
 
-        let table = mapping.table.display();
         let text = format!(
             "{table}: the objects {} take turns in the sampled records, and each record clears the columns of \
              those that are null. See \"Null objects\" in docs/guides/json.md",

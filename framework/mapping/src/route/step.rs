@@ -259,8 +259,9 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     ) -> RecordResult {
         let may_be_lost = mapping.unknown != UnknownFieldPolicy::Ignore && self.lacks_paths_of_rows();
         let outer = self.outer_projection().filter(|_| may_be_lost);
-        let unmapped =
+        let mut unmapped =
             outer.and_then(|outer| outer.unmapped_of(value.members().ok()?).ok()).unwrap_or_default();
+        unmapped.retain(|(name, _)| !self.excludes(name));
         if unmapped.is_empty() {
             return Ok(());
         }
@@ -291,6 +292,11 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
 
     pub(crate) fn has_rows(&self) -> bool {
         self.mappings().any(|(_, mapping)| self.has_rows_for(mapping))
+    }
+
+    /// Returns whether the option `exclude` of any mapping names a top-level field of the value.
+    pub(crate) fn excludes(&self, field: &str) -> bool {
+        self.mappings().any(|(_, mapping)| mapping.section.excluded.iter().any(|name| name == field))
     }
 
     pub(super) fn has_parent(&self) -> bool {

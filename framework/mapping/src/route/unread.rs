@@ -114,8 +114,8 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
         let node = if coverage == Coverage::All || is_unknown_in_row { None } else { read_node() };
         match (coverage, node) {
             (_, None) => {}
-            (Coverage::Part, Some(node)) if node.raw.starts_with('{') => self.search_object(node),
             (Coverage::Part, Some(node)) if node.raw == "null" || self.is_tested_value(node) => {}
+            (Coverage::Part, Some(node)) if node.raw.starts_with('{') => self.search_object(node),
             (_, Some(node)) => self.found.extend(self.judge(node)),
         }
 
@@ -148,8 +148,12 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
 
     /// Returns whether a condition tests the current field, and that field has no fields of its own.
     fn is_tested_value(&self, node: JsonNode<'b>) -> bool {
-        let has_objects = json::elements(node.raw).unwrap_or_default().iter().any(|one| one.starts_with('{'));
-        !has_objects && self.tested_paths().any(|tested| *tested == *self.path)
+        let has_fields = || match json::fields(node.raw) {
+            // This is how Debezium sends a decimal whose scale varies.
+            Ok(fields) => !fields.iter().map(|(name, _)| name).eq(["scale", "value"]),
+            Err(_) => json::elements(node.raw).unwrap_or_default().iter().any(|one| one.starts_with('{')),
+        };
+        self.tested_paths().any(|tested| *tested == *self.path) && !has_fields()
     }
 
     /// Returns the paths of the conditions, from the same root as `path`.

@@ -19,7 +19,7 @@ async fn records_without_rows_are_reported_until_they_are_skipped() {
     let warnings = [
         "is missing in a sampled record, so the whole record is dropped, with its data in calls",
         "is null in a sampled record, so the whole record is dropped, with its data in clicks",
-        r#"when."value.visits" = { exists = true } and a final operation with command = "skip""#,
+        "See \"Records without rows\"",
     ];
     let text = pipeline.expect("check", true, &warnings).await;
     assert!(!text.contains("is empty in"), "{text}");

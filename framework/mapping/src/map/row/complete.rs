@@ -108,9 +108,8 @@ impl<'b> RowBuilder<'b> {
             };
 
             // A column for unknown fields still receives an outer field that `exclude` names.
-            let excluded = || step.input.mappings().flat_map(|(_, mapping)| &mapping.section.excluded);
             if step.mapping.is_strict() {
-                self.outer_unmapped.retain(|(name, _)| !excluded().any(|other| other == name));
+                self.outer_unmapped.retain(|(name, _)| !step.input.excludes(name));
             }
         }
 

@@ -13,6 +13,7 @@
 
 use super::{Search, starts_with};
 use crate::decode::change_tools::change_tool;
+use crate::decode::debezium::has_event_objects;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
@@ -80,7 +81,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
             false => self.tested_paths().any(|tested| starts_with(&self.path, tested)),
         };
 
-        let has_check = self.is_in_row || input.has_rows_for(owner) || input.lacks_paths_of_rows();
+        let has_check = self.is_in_row || input.has_rows_for(owner) || self.is_checked_by_router();
         has_check && !is_left_to_others && owner.unknown != UnknownFieldPolicy::Ignore
     }
 
@@ -88,15 +89,27 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
     fn is_handled_by(&self, owner: &Mapping<T>) -> bool {
         match self.is_in_row {
             true => owner.checks_nested_fields || owner.section.adds_columns || owner.flattens(&self.path[0]),
-            false => owner.checks_nested_fields || self.step.input.lacks_paths_of_rows(),
+            false => owner.checks_nested_fields || self.is_checked_by_router(),
         }
     }
 
-    /// Returns whether the search is in the metadata around the row of a change event.
+    /// The router rejects a value that has unmapped fields instead of its rows, unless a column stores it whole.
+    fn is_checked_by_router(&self) -> bool {
+        self.step.input.lacks_paths_of_rows() && self.step.input.outer_projection().is_some()
+    }
+
+    /// Returns whether the current field is in the metadata around the row of a change event.
     fn is_in_envelope(&self) -> bool {
         let input = self.step.input;
-        let is_event = || input.topic.is_debezium() || change_tool(self.value.node().raw).is_some();
-        self.begins_at_value() && !self.step.mapping.section.is_debezium && input.has_rows() && is_event()
+        let is_event = || {
+            let is_of_debezium =
+                self.value.object().is_ok_and(|value| value.has("op") && has_event_objects(value));
+            is_of_debezium || change_tool(self.value.node().raw).is_some()
+        };
+        let is_metadata =
+            input.topic.is_debezium() || (!["after", "data"].contains(&&*self.path[0]) && is_event());
+
+        is_metadata && self.begins_at_value() && !self.step.mapping.section.is_debezium && input.has_rows()
     }
 
     /// A column for the whole value maps every field, even in a record without rows.
