@@ -313,7 +313,9 @@ impl<T: Table> Mapping<T> {
 
     /// Returns whether two mappings find their rows in the same place.
     pub(crate) fn has_same_rows(&self, other: &Self) -> bool {
-        self.section.rows == other.section.rows && self.section.is_debezium == other.section.is_debezium
+        std::ptr::eq(self, other)
+            || (self.section.rows == other.section.rows
+                && self.section.is_debezium == other.section.is_debezium)
     }
 
     /// Returns whether the mapping has an explicit `unknown_fields = "error"`.

@@ -124,14 +124,16 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
 
     /// Returns how much of the current field is read. A condition reads nothing below its own path.
     fn coverage(&self) -> Coverage {
-        let by_mappings =
-            self.step.input.mappings().map(|(_, mapping)| self.coverage_by(mapping, &self.path));
-        match by_mappings.max().unwrap_or(Coverage::None) {
-            Coverage::None if self.tested_paths().any(|tested| starts_with(tested, &self.path)) => {
-                Coverage::Part
+        let mut most = Coverage::None;
+        for (_, mapping) in self.step.input.mappings() {
+            match self.coverage_by(mapping, &self.path) {
+                Coverage::All => return Coverage::All,
+                coverage => most = most.max(coverage),
             }
-            coverage => coverage,
         }
+
+        let is_tested = || self.tested_paths().any(|tested| starts_with(tested, &self.path));
+        if most == Coverage::None && is_tested() { Coverage::Part } else { most }
     }
 
     fn coverage_by(&self, mapping: &Mapping<T>, path: &[Cow<'b, str>]) -> Coverage {
