@@ -5,7 +5,8 @@
 //! kinds of its values. Literals would not do, because they change how the server rounds.
 //!
 //! Invariants: a script executes only what it has prepared itself. All scripts use the same names,
-//! so a session on MySQL never holds more than [`NAMES_MAX`] custom statements. MariaDB needs one for each text.
+//! so a session on MySQL never holds more than [`NAMES_MAX`] custom statements. MariaDB needs one for each
+//! text.
 
 use crate::value::any::ValueKind;
 

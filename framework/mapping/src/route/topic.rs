@@ -473,8 +473,8 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         Ok(())
     }
 
-    /// Finds the mappings that take one value, which is `None` for a tombstone. `nth` is the position of the value in
-    /// its record, or `None` if the record was not split.
+    /// Finds the mappings that take one value, which is `None` for a tombstone. `nth` is the position of
+    /// the value in its record, or `None` if the record was not split.
     fn route_value(
         &mut self,
         record: &Record<'b>,

@@ -1,5 +1,5 @@
-//! Equivalent mappings give equal rows: paths and `flatten`, a mapped and a computed column, and a Redis hash and
-//! a row. All are compared with the same reference.
+//! Equivalent mappings give equal rows: paths and `flatten`, a mapped and a computed column, and a Redis
+//! hash and a row. All are compared with the same reference.
 //!
 //! The exception is a NOT NULL column. A path through a null leaves it as it is, as `last_record.rs` shows,
 //! whereas `flatten` gives it a null that it rejects.

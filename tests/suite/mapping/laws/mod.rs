@@ -1,7 +1,7 @@
 //! Laws that compare two ways of saying the same thing, on seeded random records.
 //!
-//! The expected results come from the generated values, and never from the code that is being tested. Each file
-//! lists the exceptions that the manual makes to its law, and tests them in the same way.
+//! The expected results come from the generated values, and never from the code that is being tested.
+//! Each file lists the exceptions that the manual makes to its law, and tests them in the same way.
 
 mod conditions;
 mod equivalent_mappings;
