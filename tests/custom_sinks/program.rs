@@ -1,15 +1,15 @@
-//! The oncesink command with the released example sinks that call a procedure or decode their records. The
-//! tests in `tests/suite/example` run it to break the rules of a transaction and to read every format.
+//! The oncesink command with custom sinks that call a procedure or decode their records. The tests in
+//! `tests/suite/example` run it to break the rules of a transaction and to read every format.
 
-#[path = "../released/examples/decoding/articles.rs"]
+#[path = "decoding/articles.rs"]
 mod articles;
-#[path = "../released/examples/transaction_hook_0ee6aefd/bookings.rs"]
+#[path = "hook/bookings.rs"]
 mod bookings;
-#[path = "../released/examples/transaction_hook_0ee6aefd/mysql.rs"]
+#[path = "hook/mysql.rs"]
 mod mysql;
-#[path = "../released/examples/decoding/payments.rs"]
+#[path = "decoding/payments.rs"]
 mod payments;
-#[path = "../released/examples/transaction_hook_0ee6aefd/postgres.rs"]
+#[path = "hook/postgres.rs"]
 mod postgres;
 
 fn main() -> std::process::ExitCode {

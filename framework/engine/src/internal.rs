@@ -88,6 +88,7 @@ pub mod metrics {
 
 pub mod relay {
     pub use crate::model::outbox::RelayDeleteCounter;
+    pub use crate::services::relay::ledger::LEDGER_SETTINGS;
     pub use crate::services::relay::ledger_topic::{create_ledger, create_ledger_command};
     pub use crate::services::relay::{promise, transactional_id};
 }

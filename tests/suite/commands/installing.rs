@@ -30,12 +30,10 @@ fn published_packages() -> Vec<Value> {
 /// With a second binary, `cargo install --git` would need a package name.
 #[test]
 fn the_command_is_the_only_binary_of_the_repository() {
-    let mut binaries = Vec::new();
-    for manifest in ["Cargo.toml", "tests/released/Cargo.toml"] {
-        let packages = packages(manifest);
-        let targets = packages.iter().flat_map(|package| package["targets"].as_array().unwrap());
-        binaries.extend(targets.filter(|target| target["kind"][0] == "bin").map(|bin| bin["name"].clone()));
-    }
+    let packages = packages("Cargo.toml");
+    let targets = packages.iter().flat_map(|package| package["targets"].as_array().unwrap());
+    let binaries =
+        Vec::from_iter(targets.filter(|target| target["kind"][0] == "bin").map(|bin| &bin["name"]));
 
     assert_eq!(binaries, ["oncesink"]);
 }

@@ -18,6 +18,7 @@ mod nested;
 mod rejections;
 mod retry_limit;
 mod settings;
+mod single_records;
 mod sink_faults;
 mod sinks;
 mod stray_commits;

@@ -1,6 +1,6 @@
 //! Custom sinks that decode their records.
 
-#[path = "../../released/examples/decoding/payments.rs"]
+#[path = "../../custom_sinks/decoding/payments.rs"]
 mod payments;
 
 use std::sync::Arc;

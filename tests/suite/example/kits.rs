@@ -1,15 +1,15 @@
 //! Runs the conformance kit on the examples that use bundled stores.
 
-#[path = "../../released/examples/transaction_hook_0ee6aefd/bookings.rs"]
+#[path = "../../custom_sinks/hook/bookings.rs"]
 mod bookings;
 #[path = "../../../examples/custom_connector.rs"]
 #[allow(dead_code, reason = "its main runs as a program")]
 mod custom_connector;
-#[path = "../../released/examples/transaction_hook_0ee6aefd/kit.rs"]
+#[path = "../../custom_sinks/hook/kit.rs"]
 mod kit;
-#[path = "../../released/examples/transaction_hook_0ee6aefd/mysql.rs"]
+#[path = "../../custom_sinks/hook/mysql.rs"]
 mod mysql;
-#[path = "../../released/examples/transaction_hook_0ee6aefd/postgres.rs"]
+#[path = "../../custom_sinks/hook/postgres.rs"]
 mod postgres;
 
 use oncesink::testing::Kit;

@@ -17,8 +17,8 @@ const FOLDERS: [&str; 14] = [
     "migrations",
     "scripts",
     "tests",
+    "tests/compatibility",
     "tests/mutants",
-    "tests/released",
 ];
 
 /// A Markdown file.

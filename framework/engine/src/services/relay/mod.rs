@@ -23,7 +23,7 @@
 mod backlog_monitor;
 mod deletions;
 mod floor;
-mod ledger;
+pub(crate) mod ledger;
 pub(crate) mod ledger_topic;
 mod ledger_writer;
 mod outbox;
