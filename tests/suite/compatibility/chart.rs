@@ -1,7 +1,7 @@
 //! The Helm chart still accepts the values in `chart/`, and still has their defaults.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use oncesink_test_support::documents::root;
 use serde_json::{Value, json};
@@ -9,14 +9,6 @@ use yaml_rust2::{Yaml, YamlLoader};
 
 use super::recorded;
 use super::schema::violations;
-
-/// Returns the folder of each recorded version.
-fn versions() -> Vec<PathBuf> {
-    let entries = fs::read_dir(recorded("chart")).expect("the folder");
-    let versions = Vec::from_iter(entries.map(|entry| entry.expect("an entry").path()));
-    assert!(!versions.is_empty());
-    versions
-}
 
 fn current_schema() -> Value {
     let text = fs::read_to_string(root().join("deploy/values.schema.json")).expect("the schema");
@@ -63,9 +55,6 @@ fn changed_defaults(recorded: &Value, now: &Value, path: &str) -> Vec<String> {
             .iter()
             .flat_map(|(name, value)| changed_defaults(value, &now[name], &format!("{path}/{name}")))
             .collect(),
-        // The image is required, so the empty string was never a usable default. It would make Helm warn
-        // everyone who sets `image.repository`.
-        _ if path == "/image" && *recorded == "" && now.is_null() => Vec::new(),
         _ if recorded == now => Vec::new(),
         _ => vec![format!("{path} was {recorded}, and is {now}")],
     }
@@ -73,24 +62,20 @@ fn changed_defaults(recorded: &Value, now: &Value, path: &str) -> Vec<String> {
 
 #[test]
 fn every_released_value_is_accepted() {
-    let schema = current_schema();
-    let defaults = current_defaults();
+    let (schema, defaults) = (current_schema(), current_defaults());
+    let files = ["chart/values.yaml", "chart/defaults.yaml"].map(|name| read_yaml(&recorded(name)));
+    let image_as_text = json!({ "image": "registry.example.com/oncesink:1" });
 
-    for version in versions() {
-        for name in ["values.yaml", "defaults.yaml"] {
-            let file = version.join(name);
-            let found = violations(&schema, &merged(&defaults, &read_yaml(&file)));
-            assert!(found.is_empty(), "{}: {found:#?}", file.display());
-        }
+    for values in files.iter().chain([&image_as_text]) {
+        let found = violations(&schema, &merged(&defaults, values));
+        assert!(found.is_empty(), "{found:#?}");
     }
 }
 
 #[test]
 fn every_released_value_keeps_its_default() {
-    for version in versions() {
-        let changed = changed_defaults(&read_yaml(&version.join("defaults.yaml")), &current_defaults(), "");
-        assert!(changed.is_empty(), "{}: {changed:#?}", version.display());
-    }
+    let changed = changed_defaults(&read_yaml(&recorded("chart/defaults.yaml")), &current_defaults(), "");
+    assert!(changed.is_empty(), "{changed:#?}");
 }
 
 #[test]

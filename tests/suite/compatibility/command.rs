@@ -38,13 +38,13 @@ pub(super) fn compare(name: &str, now: &BTreeSet<String>) {
 /// Scripts depend on an option taking a value, but not on the name that the help gives that value.
 fn without_value_name(list: &str, line: &str) -> String {
     match (list, line.split_once('<'), line.rsplit_once('>')) {
-        ("options", Some((before, _)), Some((_, after))) => format!("{before}<>{after}"),
+        ("flags", Some((before, _)), Some((_, after))) => format!("{before}<>{after}"),
         _ => line.to_owned(),
     }
 }
 
-/// Arguments and options of a command and of those below it, from their help.
-async fn options(verb: &str, found: &mut BTreeSet<String>) {
+/// Collects the arguments and flags of a command and of its subcommands from their help.
+async fn flags(verb: &str, found: &mut BTreeSet<String>) {
     let line = format!("{verb} --help");
     let (code, lines) = Launch::new(program()).args(line.split_whitespace()).run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:?}");
@@ -63,7 +63,7 @@ async fn options(verb: &str, found: &mut BTreeSet<String>) {
             && !line.starts_with("   ")
             && word != "help"
         {
-            Box::pin(options(format!("{verb} {word}").trim(), found)).await;
+            Box::pin(flags(format!("{verb} {word}").trim(), found)).await;
         } else if section == "Arguments:" && word.starts_with(['[', '<']) {
             // One that must be given may be left out later.
             found.insert(format!("{verb} {}", word.replace(['[', '<', ']', '>'], "")).trim().to_owned());
@@ -88,9 +88,9 @@ const HIDDEN_FLAGS: [(&str, &str); 5] = [
 ];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn verbs_and_options_stay() {
+async fn commands_and_flags_stay() {
     let mut found = BTreeSet::new();
-    options("", &mut found).await;
+    flags("", &mut found).await;
 
     for (flag, line) in HIDDEN_FLAGS {
         // An unknown flag is an error even if `--help` follows it.
@@ -99,7 +99,7 @@ async fn verbs_and_options_stay() {
         found.insert(flag.to_owned());
     }
 
-    compare("options", &found);
+    compare("flags", &found);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -136,19 +136,16 @@ async fn answers_of_the_operator_commands_stay() {
     }
 }
 
-/// Each `every-key*.toml` still resolves to the values in the list of the same name.
 #[tokio::test(flavor = "multi_thread")]
-async fn every_key_of_the_file_stays() {
-    let mut files = 0;
-    for entry in fs::read_dir(recorded("")).expect("the folder") {
-        let file = entry.expect("an entry").path();
-        let name = file.file_stem().and_then(|stem| stem.to_str()).expect("a name");
-        if name.starts_with("every-key") {
-            compare(name, &resolved(&file).await);
-            files += 1;
-        }
+async fn every_option_resolves_to_the_same_value() {
+    let mut found = BTreeSet::new();
+    for entry in fs::read_dir(recorded("options")).expect("the folder") {
+        let entry = entry.expect("an entry");
+        let options = resolved(&entry.path()).await;
+        found.extend(options.iter().map(|option| format!("{}: {option}", entry.file_name().display())));
     }
-    assert!(files > 0);
+
+    compare("options", &found);
 }
 
 async fn resolved(file: &Path) -> BTreeSet<String> {

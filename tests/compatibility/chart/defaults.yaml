@@ -1,7 +1,10 @@
-# The default of each value in e4f16d8a.
+# The default of each value.
 
-image: ""
 imagePullSecrets: []
+
+nameOverride: ""
+fullnameOverride: ""
+commonLabels: {}
 
 config: {}
 files: {}
@@ -20,6 +23,10 @@ resources:
   limits:
     memory: 512Mi
 
+podDisruptionBudget:
+  enabled: false
+  maxUnavailable: 1
+
 podLabels: {}
 podAnnotations: {}
 podSecurityContext:
@@ -31,6 +38,9 @@ podSecurityContext:
 nodeSelector: {}
 tolerations: []
 affinity: {}
+extraVolumes: []
+extraVolumeMounts: []
+initContainers: []
 
 serviceAccount:
   create: true
@@ -49,6 +59,9 @@ monitor:
 migrate:
   enabled: false
   envFromSecrets: []
+
+check:
+  enabled: false
 
 podMonitor:
   enabled: false

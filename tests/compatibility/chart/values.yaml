@@ -1,7 +1,31 @@
-# Every value of e4f16d8a, none with its default. This file is validated, but never installed.
+# Every value, none with its default. This file is validated, but never installed.
+
+image:
+  repository: registry.example.com/oncesink
+  tag: "1"
+  digest: sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef
+  pullPolicy: Always
+
+nameOverride: orders
+fullnameOverride: shop-orders
+commonLabels: { owner: sales }
+
+podDisruptionBudget:
+  enabled: true
+  maxUnavailable: 50%
+
+extraVolumes: [{ name: sockets, emptyDir: {} }]
+extraVolumeMounts: [{ name: sockets, mountPath: /run/sockets }]
+initContainers:
+  - name: proxy
+    image: registry.example.com/proxy:1
+    restartPolicy: Always
+    volumeMounts: [{ name: sockets, mountPath: /run/sockets }]
+
+check:
+  enabled: true
 
 global: { team: shop }
-image: registry.example.com/oncesink:1
 imagePullSecrets: [registry]
 
 config: { orders: "[kafka]", order_lines-2: "[kafka]" }
