@@ -6,6 +6,7 @@ mod chart;
 mod command;
 mod events;
 mod monitor;
+mod moved;
 mod moving;
 mod offline;
 mod operations;
@@ -13,6 +14,7 @@ mod place;
 mod schema;
 mod session;
 mod stored;
+mod stray_commit;
 mod takeover;
 mod target;
 

@@ -8,8 +8,10 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use super::events::Events;
+use super::moved::Moved;
 use super::operations::Operations;
 use super::session::{AFTER, BEFORE, Session};
+use super::stray_commit::StrayCommit;
 use super::{recorded, version_to_record};
 
 /// Records of each partition at the end of a test.
@@ -146,10 +148,52 @@ async fn continue_operations(kind: &'static str) {
     }
 }
 
+async fn continue_in_copy(kind: &'static str) {
+    let history = format!("{kind}.moved.history.json");
+    if let Some(version) = new_version() {
+        let scenario = Moved::new(kind).await;
+        scenario.fill().await;
+        let (shown, words) = (scenario.history().await, scenario.words().await);
+        write(&version.join(scenario.target.dump_name("moved")), scenario.target.dump().await, &words);
+        write(&version.join(&history), format!("{shown:#}\n"), &words);
+    }
+
+    for version in versions_with(&history) {
+        let scenario = Moved::new(kind).await;
+        let words = scenario.words().await;
+        scenario.target.load(&read(&version.join(scenario.target.dump_name("moved")), &words)).await;
+
+        let before: Value = serde_json::from_str(&read(&version.join(&history), &words)).expect("JSON");
+        let now = scenario.history().await;
+        assert!(holds(&now, &before), "{}: {now:#}\nwas {before:#}", version.display());
+        scenario.finish().await;
+    }
+}
+
+async fn continue_after_stray_commit() {
+    const DUMP: &str = "mysql.stray-commit.sql";
+    if let Some(version) = new_version() {
+        let scenario = StrayCommit::new().await;
+        scenario.fill().await;
+        write(&version.join(DUMP), scenario.place.dump().await, &scenario.words().await);
+    }
+
+    for version in versions_with(DUMP) {
+        let scenario = StrayCommit::new().await;
+        scenario.place.load(&read(&version.join(DUMP), &scenario.words().await)).await;
+        scenario.finish().await;
+    }
+}
+
 mod redis {
     #[tokio::test(flavor = "multi_thread")]
     async fn pauses_events_and_dead_letters_of_earlier_versions_stay_in_force() {
         super::continue_operations("redis").await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_sink_that_an_earlier_version_has_moved_continues_in_the_copy() {
+        super::continue_in_copy("redis").await;
     }
 }
 
@@ -157,6 +201,11 @@ mod postgres {
     #[tokio::test(flavor = "multi_thread")]
     async fn pauses_events_and_dead_letters_of_earlier_versions_stay_in_force() {
         super::continue_operations("postgres").await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_sink_that_an_earlier_version_has_moved_continues_in_the_copy() {
+        super::continue_in_copy("postgres").await;
     }
 
     #[tokio::test(flavor = "multi_thread")]
@@ -177,6 +226,16 @@ mod mysql {
     }
 
     #[tokio::test(flavor = "multi_thread")]
+    async fn a_sink_that_an_earlier_version_has_moved_continues_in_the_copy() {
+        super::continue_in_copy("mysql").await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_stop_after_a_stray_commit_stays_in_force() {
+        super::continue_after_stray_commit().await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
     async fn a_database_of_earlier_versions_opens_whole_and_goes_on() {
         super::open_and_go_on("mysql").await;
     }
@@ -191,6 +250,11 @@ mod sqlite {
     #[tokio::test(flavor = "multi_thread")]
     async fn pauses_events_and_dead_letters_of_earlier_versions_stay_in_force() {
         super::continue_operations("sqlite").await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_sink_that_an_earlier_version_has_moved_continues_in_the_copy() {
+        super::continue_in_copy("sqlite").await;
     }
 
     #[tokio::test(flavor = "multi_thread")]
