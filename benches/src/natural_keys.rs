@@ -8,7 +8,7 @@ use oncesink_test_support::mysql::{Database, MysqlServer};
 use oncesink_test_support::production::cpu_time;
 use oncesink_test_support::unique;
 
-use crate::report::{Figure, NO_TARGET, median};
+use crate::report::{Figure, median};
 use crate::{loads, process};
 
 const RECORDS: u64 = 24_000;
@@ -87,40 +87,14 @@ pub(crate) struct Workload {
     rows: Rows,
     /// Whether the account has the TRIGGER privilege, without which it cannot rule out a trigger.
     sees_triggers: bool,
-    target: &'static str,
 }
 
 /// The benchmarks, in the order in which they run.
 pub(crate) const ALL: [Workload; 4] = [
-    Workload {
-        name: "natural_key_composite",
-        key: Key::ThreeIntegers,
-        rows: Rows::New,
-        sees_triggers: true,
-        target: TARGET,
-    },
-    Workload {
-        name: "natural_key_integer",
-        key: Key::Integer,
-        rows: Rows::HalfNew,
-        sees_triggers: false,
-        target: TARGET,
-    },
-    Workload {
-        name: "natural_key_email",
-        key: Key::Email,
-        rows: Rows::HalfNew,
-        sees_triggers: true,
-        target: TARGET,
-    },
-    // An earlier build may merge the records of a row, which is cheaper but hides them from the trigger.
-    Workload {
-        name: "natural_key_audited",
-        key: Key::Integer,
-        rows: Rows::Audited,
-        sees_triggers: true,
-        target: NO_TARGET,
-    },
+    Workload { name: "natural_key_composite", key: Key::ThreeIntegers, rows: Rows::New, sees_triggers: true },
+    Workload { name: "natural_key_integer", key: Key::Integer, rows: Rows::HalfNew, sees_triggers: false },
+    Workload { name: "natural_key_email", key: Key::Email, rows: Rows::HalfNew, sees_triggers: true },
+    Workload { name: "natural_key_audited", key: Key::Integer, rows: Rows::Audited, sees_triggers: true },
 ];
 
 /// Runs the workloads on one dedicated server.
@@ -184,7 +158,7 @@ impl Trial<'_> {
             name: self.workload.name,
             against: "the same upserts by the earlier build (CPU time of MySQL)",
             ratios: current.iter().zip(&earlier).map(|(one, other)| one / other).collect(),
-            target: self.workload.target,
+            target: TARGET,
             base: false,
             note: format!(
                 "{:.1} µs per record; {:.1} µs by {}",

@@ -280,11 +280,13 @@ mod tests {
 
     #[test]
     fn intended_difference_covers_only_its_release_and_subject() {
-        let deployment = select(&["init-null-field/mysql".to_owned()]).unwrap().remove(0);
+        let mut deployment = select(&["init-null-field/mysql".to_owned()]).unwrap().remove(0);
+        let declared =
+            "releases = ['8137cd96']\nsubjects = ['columns of orders']\nreason = 'A column is new.'";
+        deployment.settings.intended = vec![toml::from_str(declared).unwrap()];
 
-        assert!(deployment.reason_for("oncesink 0.1.0 (fdbba10376c0)", "columns of orders").is_some());
-        assert!(deployment.reason_for("oncesink 0.1.0 (fdbba10376c0)", "rows of orders").is_none());
-        assert!(deployment.reason_for("oncesink 0.1.0 (a2aa064e05c3)", "rows of orders").is_some());
+        assert!(deployment.reason_for("oncesink 0.1.0 (8137cd960000)", "columns of orders").is_some());
+        assert!(deployment.reason_for("oncesink 0.1.0 (8137cd960000)", "rows of orders").is_none());
         assert!(deployment.reason_for("oncesink 0.1.0 (0123456789ab)", "columns of orders").is_none());
     }
 }

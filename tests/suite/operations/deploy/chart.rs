@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use super::*;
 use crate::harness::TestDatabase;
 
-/// The commit of the chart whose releases must stay upgradable.
-const EARLIER_COMMIT: &str = "e4f16d8a";
+/// The last release, whose chart and manifest must stay upgradable.
+const EARLIER_COMMIT: &str = "8137cd96";
 /// A reference to the key that [`Cluster::container`] gives each Secret.
 const SECRET_URL: &str = "${file:/run/secrets/database/url}";
 
@@ -50,12 +50,11 @@ impl Cluster {
         serde_json::from_str(&text).unwrap()
     }
 
-    /// Prepares Helm without a chart. Its folder has the files `earlier`, `added` and `config`.
+    /// Prepares Helm without a chart. Its folder has the files `values` and `config`.
     fn bare_helm(&self, line: &str, config: &str) -> Launch {
         self.0
             .client("helm")
-            .file("earlier", &fixture("earlier-values.yaml"))
-            .file("added", &fixture("added-values.yaml"))
+            .file("values", &fixture("values.yaml"))
             .file("config", config)
             .args(line.split(' '))
     }
@@ -64,7 +63,7 @@ impl Cluster {
     fn helm(&self, line: &str, config: &str) -> Launch {
         self.bare_helm(line, config).args([
             path("").to_str().unwrap(),
-            "--values=earlier,added",
+            "--values=values",
             "--set-file=config.orders=config",
         ])
     }
@@ -220,7 +219,9 @@ async fn a_release_loads_a_topic_and_a_changed_configuration_replaces_its_pods()
 #[ignore = "slow"]
 async fn the_manifest_and_then_the_chart_replace_an_earlier_manifest() {
     let cluster = Cluster::start().await;
-    cluster.apply(&fixture("earlier-manifest.yaml"), "").await.assert_success();
+    let file = format!("{EARLIER_COMMIT}:deploy/{MANIFEST}");
+    let manifest = output(Launch::new("git").args(["-C", root().to_str().unwrap(), "show", &file])).await;
+    cluster.apply(&manifest.assert_success(), "").await.assert_success();
     let earlier = cluster.get("deployment/oncesink").await;
 
     cluster.apply(&text(MANIFEST), "").await.assert_success();
@@ -289,7 +290,7 @@ async fn the_check_refuses_a_bad_upgrade_before_any_pod_changes() {
 async fn a_release_of_the_earlier_chart_keeps_its_objects_and_pods() {
     let cluster = Cluster::start().await;
     let config = "[kafka]\nsasl.password = 'literal'";
-    let values = "--values=earlier --set-file=config.orders=config";
+    let values = "--values=values --set-file=config.orders=config";
 
     let install = cluster.bare_helm(&format!("install shop chart.tgz --no-hooks {values}"), config);
     let archive = Launch::new("git")
@@ -298,7 +299,7 @@ async fn a_release_of_the_earlier_chart_keeps_its_objects_and_pods() {
     output(archive).await.assert_success();
     output(install).await.assert_success();
     let installed = cluster.objects().await;
-    assert_eq!(installed.len(), 8);
+    assert_eq!(installed.len(), 9);
 
     // With --reuse-values, the templates do not get the defaults of the current chart.
     for flags in ["--reuse-values", values] {

@@ -16,10 +16,7 @@ fn template(values: &str) -> Launch {
 
 /// Like [`template`], with every optional object enabled.
 fn full_template(values: &str) -> Launch {
-    template(values)
-        .file("earlier", &fixture("earlier-values.yaml"))
-        .file("added", &fixture("added-values.yaml"))
-        .args(["--values=earlier,added", "--set=config.a=x"])
+    template(values).file("values", &fixture("values.yaml")).args(["--values=values", "--set=config.a=x"])
 }
 
 /// Returns the rendered objects, and asserts that Helm has printed no warning.
@@ -75,7 +72,7 @@ async fn an_override_renames_every_object_and_every_reference() {
 #[ignore = "slow"]
 async fn labels_volumes_and_sidecars_reach_every_pod() {
     let objects = render(full_template(r"commonLabels.app\.kubernetes\.io/name=other")).await;
-    let added = YamlLoader::load_from_str(&fixture("added-values.yaml")).unwrap().remove(0);
+    let values = YamlLoader::load_from_str(&fixture("values.yaml")).unwrap().remove(0);
 
     for object in &objects {
         let labels = &object["metadata"]["labels"];
@@ -90,9 +87,9 @@ async fn labels_volumes_and_sidecars_reach_every_pod() {
 
         let container = &pod["spec"]["containers"][0];
         assert_eq!(container["imagePullPolicy"].as_str(), Some("Always"));
-        assert!(container["volumeMounts"].as_vec().unwrap().contains(&added["extraVolumeMounts"][0]));
-        assert!(pod["spec"]["volumes"].as_vec().unwrap().contains(&added["extraVolumes"][0]));
-        assert_eq!(pod["spec"]["initContainers"], added["initContainers"]);
+        assert!(container["volumeMounts"].as_vec().unwrap().contains(&values["extraVolumeMounts"][0]));
+        assert!(pod["spec"]["volumes"].as_vec().unwrap().contains(&values["extraVolumes"][0]));
+        assert_eq!(pod["spec"]["initContainers"], values["initContainers"]);
     }
 
     assert_eq!(find(&objects, "PodDisruptionBudget", "shop")["spec"]["maxUnavailable"].as_str(), Some("50%"));
