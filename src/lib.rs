@@ -51,10 +51,6 @@ use crate::arguments::CliArguments;
 use crate::output::ResultPrinter;
 use crate::registry::{ConnectorRegistry, RegistryEntry};
 
-// This name was released, and must keep working.
-#[doc(hidden)]
-pub use self::OperableStore as Operated;
-
 /// The `oncesink` command-line program, together with the connectors that it supports.
 #[derive(Default)]
 pub struct Command {

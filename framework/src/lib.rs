@@ -101,9 +101,6 @@ pub mod relay {
     pub use oncesink_engine::relay::*;
     #[doc(inline)]
     pub use oncesink_sql::internal::outbox::{SqlOutbox, migrate, migration_text};
-
-    #[doc(hidden)]
-    pub use crate::released::relay::*;
 }
 
 /// The configuration file, which defines the topics to read and the targets to write to.
@@ -193,6 +190,3 @@ pub use store::sqlite;
 
 #[doc(hidden)]
 pub mod internal;
-mod released;
-#[doc(hidden)]
-pub use crate::released::root::*;

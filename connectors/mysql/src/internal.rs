@@ -3,8 +3,8 @@
 pub use crate::catalog::declared::DRY;
 pub use crate::catalog::{column_types, folded_collations};
 pub use crate::sink::Mysql;
+pub use crate::store::register_error_classifier;
 pub use crate::store::replication::requires_primary_key;
-pub use crate::store::storage::TableDurability;
-pub use crate::store::{register_error_classifier, storage_of};
+pub use crate::store::storage::{TableDurability, storage_of};
 #[cfg(feature = "testing")]
 pub use crate::test_table::of_every_type;

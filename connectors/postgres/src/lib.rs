@@ -39,6 +39,3 @@ pub use sink::{TableSink, Tables};
 
 #[doc(hidden)]
 pub mod internal;
-mod released;
-#[doc(hidden)]
-pub use crate::released::root::*;

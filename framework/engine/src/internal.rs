@@ -33,9 +33,10 @@ pub mod config {
     pub use crate::config::copies::warnings_about_copies;
     pub use crate::config::files::ConfigFiles;
     pub use crate::config::other_cluster::read_kafka_section;
+    pub use crate::config::relay::RELAY_REFERENCE;
     pub use crate::config::resolved::{ResolvedConfig, ResolvedOption};
+    pub use crate::config::sink::parse_policy;
     pub use crate::config::with_topics::ConfigWithTopics;
-    pub use crate::config::{RELAY_REFERENCE, parse_policy};
     pub use crate::util::spelling::nearest;
     pub use crate::util::units::duration as parse_duration;
 
@@ -55,22 +56,24 @@ pub mod http {
 }
 
 pub mod kafka {
+    pub use crate::clients::kafka::consumer::{ConsumerHandle, start, start_seated};
     pub use crate::clients::kafka::events::{
-        AssignmentEpoch, ConsumerCommand, ConsumerEvent, FatalErrorKind, FetchStart,
+        AssignmentEpoch, ClaimNumber, ConsumerCommand, ConsumerEvent, FatalErrorKind, FetchStart,
     };
     pub use crate::clients::kafka::ffi::{QueueItem, WriterQueueReader, WriterWaker};
     pub use crate::clients::kafka::monitor::{
-        GroupMember, GroupMembers, LogReader, MemberAssignment, NextRecord, OversizedResponse,
-        PartitionBounds, RecordTimeReader, TopicWritability, TransactionContents, TransactionalIdResponse,
+        GroupMember, GroupMembers, LogReader, MemberAssignment, Monitor, MonitorError, NextRecord,
+        OversizedResponse, PartitionBounds, RecordTimeReader, TopicFacts, TopicState, TopicWritability,
+        TransactionContents, TransactionalIdResponse,
     };
+    pub use crate::clients::kafka::producer;
+    pub use crate::clients::kafka::properties::check_property;
     pub use crate::clients::kafka::refusal::ProducerPermission;
+    pub use crate::clients::kafka::settings::{ConsumerSettings, FORCED_PROPERTIES};
     #[cfg(feature = "testing")]
     pub use crate::clients::kafka::store::trial::ConformanceFixture;
-    pub use crate::clients::kafka::{
-        ClaimNumber, ConsumerHandle, ConsumerSettings, ErrorCode, FORCED_PROPERTIES, Monitor, MonitorError,
-        TopicFacts, TopicState, check_property, dead_letter_topic, producer, start, start_seated,
-        target_topics, transactional_prefix,
-    };
+    pub use crate::clients::kafka::store::{dead_letter_topic, target_topics, transactional_prefix};
+    pub use rdkafka::types::RDKafkaErrorCode as ErrorCode;
 
     #[cfg(feature = "testing")]
     pub mod offline {

@@ -44,9 +44,6 @@ pub use uuid::Uuid;
 
 #[doc(hidden)]
 pub mod internal;
-mod released;
-#[doc(hidden)]
-pub use crate::released::root::*;
 
 // The model check's store is also a module of the Postgres connector's tests, so it uses this name.
 #[cfg(test)]

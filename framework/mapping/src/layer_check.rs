@@ -9,7 +9,7 @@ fn imports_point_only_downwards() {
             &["convert", "decode"],
             &["batch", "config", "declared", "expression", "map", "route", "statement"],
             &["ddl", "extract", "offline", "origin", "preview", "read_tables", "replica", "sink", "verify"],
-            &["internal", "plan", "released", "layer_check"],
+            &["internal", "plan", "layer_check"],
         ],
     );
 }

@@ -38,7 +38,6 @@ pub mod internal;
 #[cfg(test)]
 mod layer_check;
 pub mod plan;
-mod released;
 
 pub use decode::typed::{Change, Decode, MaybeUnchanged, Operation};
 pub use sink::{Database, TableSink};

@@ -26,6 +26,3 @@ pub use crate::table::column::{AcceptedValueKind, Cell, Column, ColumnTypeDetail
 pub use crate::table::mode::Mode;
 pub use crate::table::quote;
 pub use crate::table::typed::TypedValue;
-
-#[doc(hidden)]
-pub use crate::released::plan::*;

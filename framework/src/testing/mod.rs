@@ -89,6 +89,3 @@ pub use target::PostgresTarget;
 #[cfg(feature = "sqlite")]
 pub use target::SqliteTarget;
 pub use target::{EntryFixture, EntryKitTarget, KafkaTarget, SqlTarget, Target};
-
-#[doc(hidden)]
-pub use crate::released::testing::*;

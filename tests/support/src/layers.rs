@@ -166,8 +166,6 @@ impl<'s> Layers<'s> {
         let rank = |path: &[&str]| self.ranks.get(*path.first()?).copied();
         let source = source.replace(self.own_name.unwrap_or("crate"), "crate");
         let paths = references(module, &source).into_iter();
-        // A public module re-exports its old names, which the crate keeps in one place.
-        let paths = paths.filter(|path| !matches!(path[..], ["released", _, "*"]));
         paths.filter(|path| rank(path).is_none_or(|rank| rank > own)).map(|path| path.join("::")).collect()
     }
 }

@@ -90,13 +90,6 @@ use self::frozen_sessions::RowLockHolders;
 use self::sharing::MysqlDriver;
 use crate::error_numbers::{ER_CHECKREAD, ER_LOCK_DEADLOCK, ER_LOCK_WAIT_TIMEOUT};
 
-// Earlier versions documented these paths, so they must keep working.
-#[doc(hidden)]
-pub use self::storage::storage_of;
-
-#[doc(hidden)]
-pub use crate::released::store::*;
-
 /// Stores the offsets of one consumer group in a MySQL or MariaDB database.
 pub struct Mysql {
     config: MysqlConfig,

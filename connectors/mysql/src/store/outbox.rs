@@ -16,8 +16,9 @@ use uuid::Uuid;
 
 use super::names::{literal, quote};
 use super::replication::ReplicationSettings;
+use super::storage::storage_of;
 use super::tables::row;
-use super::{Mysql, Tx, check, classify, storage_of};
+use super::{Mysql, Tx, check, classify};
 use crate::error_numbers::ER_SPECIFIC_ACCESS_DENIED_ERROR;
 
 /// The maximum number of rows in one DELETE. MariaDB turns a list of 1,000 values into a join.

@@ -84,15 +84,6 @@ use self::session_settings::SessionSettings;
 use self::sharing::PostgresDriver;
 use self::tables::DIALECT;
 
-// Earlier versions documented these paths, so they must keep working.
-#[doc(hidden)]
-pub use self::left_open::left_open;
-#[doc(hidden)]
-pub use self::storage::storage_of;
-
-#[doc(hidden)]
-pub use crate::released::store::*;
-
 /// The SQLSTATE for a prepared statement that does not exist.
 const NO_SUCH_PREPARED_STATEMENT: &str = "26000";
 

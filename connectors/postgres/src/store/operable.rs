@@ -32,7 +32,7 @@ oncesink_sql::with_shared_methods! {
         }
 
         fn left_open(url: &str, environment: &Environment) -> Option<String> {
-            super::left_open(url, environment)
+            super::left_open::left_open(url, environment)
         }
 
         fn of(sink: &SinkSection, group: &str, who: &str) -> Result<Self, Failure> {

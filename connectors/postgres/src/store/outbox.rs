@@ -18,8 +18,9 @@ use sqlx::postgres::PgRow;
 use sqlx::{Executor, Row as _};
 
 use super::names::quote;
+use super::storage::storage_of;
 use super::tables::{DIALECT, row};
-use super::{Postgres, Tx, storage_of, unnamed};
+use super::{Postgres, Tx, unnamed};
 
 /// Settings that make the planner use the index. The statistics of an outbox often say that it is empty, even
 /// during a backlog. The planner would then scan the whole table for each poll, and join every row with every

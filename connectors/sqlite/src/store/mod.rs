@@ -38,7 +38,7 @@ mod settle;
 
 mod tables;
 
-mod storage;
+pub(crate) mod storage;
 
 mod classify;
 
@@ -64,10 +64,6 @@ use self::control_transaction::ControlTransaction;
 use self::lock::ProcessLock;
 use self::session::SessionOptions;
 use self::write_queue::WriteQueue;
-
-// Earlier versions documented these paths, so they must keep working.
-#[doc(hidden)]
-pub use self::storage::unfit;
 
 /// An expression for the current time in the form that time columns store: UTC with milliseconds.
 const NOW: &str = "strftime('%Y-%m-%dT%H:%M:%fZ', 'now')";

@@ -28,13 +28,13 @@ mod loops;
 pub(crate) mod other_cluster;
 mod redact;
 mod registry;
-mod relay;
+pub(crate) mod relay;
 pub(crate) mod resolved;
 mod rules;
 mod schema_files;
 mod section;
 mod settings;
-mod sink;
+pub(crate) mod sink;
 mod target;
 #[cfg(test)]
 mod tests;
@@ -68,15 +68,6 @@ use files::ConfigFiles;
 use layers::ConfigLayers;
 use section::SectionReader;
 use tree::{ConfigNode, ConfigTable, Value};
-
-// Earlier versions documented these paths, so they must keep working.
-#[doc(hidden)]
-pub use self::relay::RELAY_REFERENCE;
-#[doc(hidden)]
-pub use self::sink::parse_policy;
-
-#[doc(hidden)]
-pub use crate::released::config::*;
 
 /// A commented TOML file that lists every option with its default and its meaning.
 pub const REFERENCE: &str = include_str!("reference.toml");

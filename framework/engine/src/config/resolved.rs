@@ -13,10 +13,10 @@ use super::error::{ConfigError, ConfigProblems, Location};
 use super::files::ConfigFiles;
 use super::layers::{self, ConfigLayers, DEFAULT};
 use super::redact::redacted;
+use super::relay::RELAY_REFERENCE;
 use super::tree::{ConfigNode, ConfigTable, Value};
 use super::{
-    Config, Environment, REFERENCE, RELAY_REFERENCE, SinkKind, SinkSection, SupportedKindsAndProperties,
-    kafka, section,
+    Config, Environment, REFERENCE, SinkKind, SinkSection, SupportedKindsAndProperties, kafka, section,
 };
 use crate::model::settings::defaults::MEMORY;
 use crate::util::secret::Secret;

@@ -19,9 +19,6 @@ use crate::model::store::events::{EventKind, TableAccess};
 use crate::model::store::{Store, StoredIdentity};
 use crate::{Class, Failure, command_hints};
 
-#[doc(hidden)]
-pub use crate::released::tables::*;
-
 /// The kind of the event that records which connector a consumer group uses.
 #[doc(hidden)]
 pub const CONNECTOR_EVENT: &str = EventKind::Connector.name();

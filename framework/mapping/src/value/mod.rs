@@ -41,9 +41,6 @@ use std::borrow::Cow;
 
 use oncesink_engine::Reason;
 
-#[doc(hidden)]
-pub use crate::released::value::*;
-
 /// The reason why a value does not fit its column.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConversionError {

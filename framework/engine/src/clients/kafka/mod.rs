@@ -14,16 +14,16 @@
 // Invariants: every partition starts at an absolute offset. Only the `Kafka` store keeps its positions in
 // the consumer group. All unsafe code is in one module.
 
-mod settings;
+pub(crate) mod settings;
 pub(crate) use settings::{CLIENT_ID, METADATA_EVERY, METADATA_INTERVAL, QUEUE_KILOBYTES_MAX};
 pub(crate) mod login;
-mod properties;
+pub(crate) mod properties;
 mod secrets;
 pub(crate) use secrets::SecretsFingerprint;
 pub use secrets::reload_secrets;
 pub(crate) mod events;
 pub(crate) use events::{AssignmentEpoch, ConsumerCommand, ConsumerEvent, FatalErrorKind, FetchStart};
-mod consumer;
+pub(crate) mod consumer;
 mod context;
 mod membership;
 mod mirror;
@@ -62,26 +62,14 @@ pub use store::{Kafka, Session, TopicConfig, TopicSink, Tx};
 pub use crate::model::settings::GroupProtocol;
 pub use crate::model::store::membership::SharedGroupMembership;
 
-// Earlier versions documented these paths, so they must keep working.
-#[doc(hidden)]
-pub use self::consumer::{ClientError, ConsumerHandle, start, start_seated};
-#[doc(hidden)]
-pub use self::events::ClaimNumber;
-#[doc(hidden)]
-pub use self::ffi::{RawHeaders, RawRecord};
-#[doc(hidden)]
-pub use self::monitor::{ClusterFacts, Monitor, MonitorError, PropertySource, TopicFacts, TopicState};
-#[doc(hidden)]
-pub use self::properties::{PropertyError, check_property, known_properties};
-#[doc(hidden)]
-pub use self::settings::{ConsumerSettings, FORCED_PROPERTIES};
-#[doc(hidden)]
-pub use self::store::{dead_letter_topic, target_topics, transactional_prefix};
-#[doc(hidden)]
-pub use rdkafka::types::RDKafkaErrorCode as ErrorCode;
-
-#[doc(hidden)]
-pub use crate::released::kafka::*;
+pub(crate) use consumer::{ClientError, ConsumerHandle, start};
+pub(crate) use events::ClaimNumber;
+pub(crate) use ffi::RawRecord;
+pub(crate) use monitor::{Monitor, MonitorError, PropertySource, TopicFacts, TopicState};
+pub(crate) use properties::{PropertyError, check_property, known_properties};
+pub(crate) use rdkafka::types::RDKafkaErrorCode as ErrorCode;
+pub(crate) use settings::{ConsumerSettings, FORCED_PROPERTIES};
+pub(crate) use store::dead_letter_topic;
 
 /// Initializes OpenSSL without its exit handler. This has no effect after the first use of OpenSSL.
 ///

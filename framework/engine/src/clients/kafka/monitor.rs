@@ -135,8 +135,7 @@ pub struct ClusterFacts {
 }
 
 /// A function that returns the librdkafka properties with the current values of their secrets.
-#[doc(hidden)]
-pub type PropertySource = Arc<dyn Fn() -> Result<BTreeMap<String, String>, String> + Send + Sync>;
+pub(crate) type PropertySource = Arc<dyn Fn() -> Result<BTreeMap<String, String>, String> + Send + Sync>;
 
 pub(super) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)

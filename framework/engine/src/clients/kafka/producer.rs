@@ -32,9 +32,6 @@ pub use crate::model::record::Header;
 use crate::model::record::TopicPartition;
 pub use crate::model::store::membership::GroupMemberIdentity;
 
-#[doc(hidden)]
-pub use crate::released::producer::*;
-
 /// After this time the brokers abort a transaction. It is also the timeout of each call.
 #[doc(hidden)]
 pub const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(10);

@@ -41,8 +41,7 @@ pub fn check_property(key: &str, value: &str) -> Result<(), PropertyError> {
 }
 
 /// Returns the sorted names of all properties in this build of librdkafka.
-#[doc(hidden)]
-pub fn known_properties() -> Vec<String> {
+pub(crate) fn known_properties() -> Vec<String> {
     let mut names = ffi::property_names();
     names.sort_unstable();
     names.dedup();

@@ -37,9 +37,6 @@ pub use crate::model::schemas::{
 };
 use crate::{Class, Failure, Part, Record};
 
-#[doc(hidden)]
-pub use crate::released::schemas::*;
-
 /// The longest time that [`Schemas::answer`] waits for a missing schema. It is short because its callers
 /// commit no offsets, and an operator is often waiting for them.
 const BRIEF_WAIT: Duration = Duration::from_secs(5);

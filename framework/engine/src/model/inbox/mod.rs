@@ -24,9 +24,6 @@ use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
 use crate::model::store::Store;
 
-#[doc(hidden)]
-pub use crate::released::inbox::*;
-
 /// An event id, together with the partition and offset of a record that has it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]

@@ -13,9 +13,6 @@ use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
 use crate::model::store::{Claim, Claimed, Fence, Identity, Refusal, Settled, Step, Wanted};
 
-#[doc(hidden)]
-pub use crate::released::claim_rules::*;
-
 /// An offset row, as a claim reads it while it holds the row's lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RowLockedForClaim {

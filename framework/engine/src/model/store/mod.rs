@@ -74,9 +74,6 @@ pub(crate) mod other_groups;
 pub(crate) mod pauses;
 pub(crate) mod reset_guards;
 
-#[doc(hidden)]
-pub use crate::released::store::*;
-
 /// Keeps the offsets of a consumer group in a database. There is one implementation per database. `Tx` is the
 /// transaction that rows and offsets share, so the author of a sink cannot forget to store the offset.
 ///

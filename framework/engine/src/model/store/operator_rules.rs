@@ -13,9 +13,6 @@ use crate::model::store::TopicIdentity;
 use crate::util::command_hints::{RECOVERING_OFFSETS, command, migrate_advice};
 use crate::util::plural::counted;
 
-#[doc(hidden)]
-pub use crate::released::operator_rules::*;
-
 /// How an operator command changed the stored offset of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OffsetMove {

@@ -24,9 +24,6 @@ pub use sinks::{SINK_METRICS, SinkMetrics, render_sinks};
 
 pub(crate) mod emit;
 
-#[doc(hidden)]
-pub use crate::released::metrics::*;
-
 /// Returns the name and the bucket bounds of each histogram. Give them to the exporter before installing it,
 /// because the dashboard needs these buckets.
 pub fn buckets() -> impl Iterator<Item = (&'static str, &'static [f64])> {

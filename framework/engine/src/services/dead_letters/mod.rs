@@ -24,9 +24,6 @@ use crate::model::record::TopicPartition;
 use crate::model::store::controls::{EventFilter, StoredEvent};
 use crate::model::store::events::EventKind;
 
-#[doc(hidden)]
-pub use crate::released::letters::*;
-
 /// The status of a dead letter that has been neither replayed nor discarded.
 pub const NEW: &str = "new";
 /// The status of a dead letter whose rows have been written.

@@ -1,6 +1,6 @@
 //! Creates the topic of a relay's ledger.
 
-use super::LEDGER_SETTINGS;
+use super::ledger::LEDGER_SETTINGS;
 use crate::clients::kafka::{Monitor, TopicState, topics};
 use crate::config::KafkaSection;
 

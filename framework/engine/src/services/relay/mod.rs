@@ -55,13 +55,6 @@ use crate::runtime::supervisor::{preflight, starts};
 use crate::runtime::writer::open_on;
 use crate::{Class, CommitFailure, Failure, Part, SinkError, SinkSettings, TopicPartition};
 
-// Earlier versions documented these paths, so they must keep working.
-#[doc(hidden)]
-pub use self::ledger::LEDGER_SETTINGS;
-
-#[doc(hidden)]
-pub use crate::released::relay::*;
-
 /// A configured relay. `S` is its database and `K` is the outbox implementation for that database.
 pub struct Relay<S, K> {
     settings: SinkSettings,

@@ -14,9 +14,6 @@ pub use oncesink_engine::config::{ONE_WRITER, OptionalFeature};
 use super::{Capabilities, SqlDialect};
 use crate::table::mode::Mode;
 
-#[doc(hidden)]
-pub use crate::released::capability::*;
-
 /// Defines an enum with a constant `ALL` that lists its variants.
 macro_rules! listed {
     ($(#[$about:meta])* $name:ident { $($(#[$doc:meta])* $value:ident),+ $(,)? }) => {

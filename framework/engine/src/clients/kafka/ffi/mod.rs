@@ -17,9 +17,10 @@ mod queue;
 pub(super) use queue::{ConsumerQueue, NativeQueue, SharedClient};
 pub use queue::{WriterQueueReader, WriterWaker};
 mod record;
+pub use record::QueueItem;
+pub(crate) use record::RawRecord;
 #[cfg(feature = "testing")]
 pub(super) use record::through_native;
-pub use record::{QueueItem, RawHeaders, RawRecord};
 mod list;
 pub(super) use list::set_leader_epoch;
 mod conf;

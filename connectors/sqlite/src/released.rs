@@ -1,8 +1,0 @@
-//! Names that earlier versions exported, which must keep working. Our own code does not use them.
-//!
-//! Each module here is re-exported by the public module of the same name, and `root` by the crate.
-
-pub(crate) mod root {
-    #[doc(hidden)]
-    pub use crate::sink::Sqlite;
-}
