@@ -1,22 +1,23 @@
 //! Custom code survives crashes of MySQL or MariaDB with a binary log, and keeps a replica equal.
 //!
-//! Earlier builds ran such code in XA transactions, which a crash could leave prepared.
+//! It must not run in XA transactions, which a crash can leave prepared. The last test follows the manual's
+//! recipe for such a transaction in the data of an earlier build.
 
 use std::cell::Cell;
-use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink::handler::Consumer;
 use oncesink::mysql::SqlExecutor;
 use oncesink::sqlx::Executor;
 use oncesink_test_support::database::Session;
+use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::{Kafka, Record};
 use oncesink_test_support::mysql::{Database, MysqlServer};
 use oncesink_test_support::process::{Launch, program};
 use oncesink_test_support::production::ReplicatedMysql;
 use oncesink_test_support::{Servers, eventually_within};
 use serde::Deserialize;
-use tokio::sync::{RwLock, oneshot};
+use tokio::sync::oneshot;
 
 use crate::adapter::{Adapter, SqlxMysql};
 use crate::fixture::{TIMEOUT, in_time};
@@ -28,23 +29,18 @@ const HANDLER_TABLES: [&str; 2] = ["own_driver", "adapter"];
 /// The number of records that [`Pipeline::send`] sends.
 const RECORDS: i64 = 50;
 
-/// While a test holds the write lock, the handlers keep their transactions open.
-type Gate = Arc<RwLock<()>>;
-
 #[derive(Deserialize)]
 struct Event {
     id: i64,
 }
 
-async fn on_own_driver(db: &mut SqlExecutor, event: Event, gate: &Gate) -> anyhow::Result<()> {
+async fn on_own_driver(db: &mut SqlExecutor, event: Event) -> anyhow::Result<()> {
     db.execute(format!("INSERT INTO own_driver (id) VALUES ({})", event.id).as_str()).await?;
-    drop(gate.read().await);
     Ok(())
 }
 
-async fn on_adapter<A: Adapter>(tx: &mut A::Transaction, event: Event, gate: &Gate) -> anyhow::Result<()> {
+async fn on_adapter<A: Adapter>(tx: &mut A::Transaction, event: Event) -> anyhow::Result<()> {
     A::run(tx, &format!("INSERT INTO adapter (id) VALUES ({})", event.id)).await?;
-    drop(gate.read().await);
     Ok(())
 }
 
@@ -54,7 +50,6 @@ struct Pipeline {
     topic: String,
     database: Database,
     sent: Cell<i64>,
-    gate: Gate,
 }
 
 impl Pipeline {
@@ -66,7 +61,7 @@ impl Pipeline {
             database.execute(&format!("CREATE TABLE {table} (id bigint, low text)")).await;
         }
 
-        let pipeline = Self { kafka, topic, database, sent: Cell::new(0), gate: Gate::default() };
+        let pipeline = Self { kafka, topic, database, sent: Cell::new(0) };
         pipeline.expect_success("computed", "migrate").await;
         pipeline
     }
@@ -117,19 +112,15 @@ impl Pipeline {
 
     /// Runs both handlers until the steps have ended. They have the same target, so the one that starts later
     /// must accept the other.
-    async fn with_handlers(&self, timeout: &str, steps: impl Future<Output = ()>) {
+    async fn with_handlers(&self, steps: impl Future<Output = ()>) {
         let (brokers, url) = (self.kafka.bootstrap(), self.database.url());
         let (own_name, adapter_name) = (self.name("own_driver"), self.name("adapter"));
         let own = Consumer::mysql(&own_name, brokers, url)
-            .state(Arc::clone(&self.gate))
             .on(&self.topic, on_own_driver)
-            .option("into_rows", "accept")
-            .option("timeout", timeout);
+            .option("into_rows", "accept");
         let adapter = Consumer::with_driver(&adapter_name, brokers, url, SqlxMysql::connect(url, 2).await.0)
-            .state(Arc::clone(&self.gate))
             .on(&self.topic, on_adapter::<SqlxMysql>)
-            .option("into_rows", "accept")
-            .option("timeout", timeout);
+            .option("into_rows", "accept");
 
         let (stop, stopped) = oneshot::channel();
         let own = own.run_until(async {
@@ -230,7 +221,7 @@ async fn write_through_crashes(crashes: usize) {
         tokio::join!(stream, faults);
         pipeline.wait_for_records(pipeline.sent.get()).await;
     };
-    pipeline.with_handlers("30 s", Box::pin(steps)).await;
+    pipeline.with_handlers(Box::pin(steps)).await;
     command.terminate();
     assert_eq!(command.wait_exit(TIMEOUT).await, 0, "{}", command.text());
 
@@ -252,8 +243,21 @@ async fn ten_crashes_of_mysql_need_no_operator_and_a_lagging_replica_ends_equal(
     write_through_crashes(10).await;
 }
 
+/// Runs the query of the recipe, and returns the rows that differ between its isolation levels.
+async fn locked_offset_rows(server: &MysqlServer, database: &Database) -> Vec<Vec<String>> {
+    let page = Page::read("docs/operations/upgrading.md");
+    let recipe = page.blocks("sql").into_iter().find(|block| block.contains("READ UNCOMMITTED"));
+    let uncommitted = format!("USE {}; {}", database.name(), recipe.expect("the query").trim());
+    let committed = uncommitted.replace("READ UNCOMMITTED", "READ COMMITTED");
+
+    let mut rows = query(server, &uncommitted).await;
+    let committed_rows = query(server, &committed).await;
+    rows.retain(|row| !committed_rows.contains(row));
+    rows
+}
+
 #[tokio::test(flavor = "multi_thread")]
-async fn check_and_status_name_a_prepared_mysql_transaction_only_for_its_partition() {
+async fn the_recipe_finds_the_partition_of_a_prepared_mysql_transaction_and_frees_it() {
     const NAME: &str = "oncesink_0123456789abcdef0123456789abcdef";
 
     // A prepared transaction would outlive a failed test, so the server is a dedicated one.
@@ -272,50 +276,23 @@ async fn check_and_status_name_a_prepared_mysql_transaction_only_for_its_partiti
     );
     database.execute_as_root(&prepare).await;
 
-    // MySQL hides the transaction from an ordinary account, which must not make the commands fail.
-    if !server.is_mariadb().await {
-        for command in ["check", "status"] {
-            pipeline.expect_success("computed", command).await;
-        }
-        query(&server, &format!("GRANT XA_RECOVER_ADMIN ON *.* TO '{}'@'%'", database.account())).await;
-    }
-
-    for (command, expected_code) in [("check", 3), ("status", 0)] {
-        let (code, output) = pipeline.run("computed", command).await;
-        let reports = Vec::from_iter(output.lines().filter(|line| line.contains(NAME)));
-        assert_eq!((code, reports.len()), (expected_code, 1), "{output}");
-        assert!(reports[0].contains(&format!("{topic}/1")), "{output}");
-        assert!(reports[0].contains("A prepared transaction after a crash"), "{output}");
-    }
-
-    database.execute("CREATE TABLE healthy LIKE computed").await;
-    for command in ["run --until-end", "check", "status"] {
-        let output = pipeline.expect_success("healthy", command).await;
-        assert!(!output.contains(NAME), "{output}");
-    }
-
-    // These healthy groups also have uncommitted offset rows, because they are in the middle of a batch.
-    let closed_gate = pipeline.gate.write().await;
-    let steps = async {
-        for table in HANDLER_TABLES {
-            let uncommitted = format!(
-                "SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; SELECT id FROM {}.{table}",
-                database.name()
-            );
-            eventually_within(TIMEOUT, || query(&server, &uncommitted), |rows| !rows.is_empty()).await;
-        }
-
-        // The server ends an idle transaction after ten seconds, so both commands run at once.
-        let [own, adapter] = HANDLER_TABLES.map(|table| pipeline.expect_success(table, "status"));
-        for status in <[String; 2]>::from(tokio::join!(own, adapter)) {
-            assert!(!status.contains(NAME) && !status.contains("no process"), "{status}");
-        }
-
-        drop(closed_gate);
-        pipeline.wait_for_records(RECORDS).await;
+    // The symptom is a blocked partition.
+    pipeline.send().await;
+    let sink = pipeline.command("computed", "run").start();
+    let is_blocked = |status: &String| {
+        status.lines().any(|line| line.contains(&format!("{topic}/1")) && line.contains("blocked"))
     };
-    pipeline.with_handlers("300 s", Box::pin(steps)).await;
+    eventually_within(TIMEOUT, || pipeline.expect_success("computed", "status"), is_blocked).await;
+    sink.terminate();
+    sink.wait_exit(TIMEOUT).await;
 
-    query(&server, &format!("XA ROLLBACK '{NAME}'")).await;
-    pipeline.expect_success("computed", "check").await;
+    let prepared = query(&server, "XA RECOVER").await;
+    assert_eq!(Vec::from_iter(prepared.iter().map(|row| row[3].as_str())), [NAME]);
+    let locked = locked_offset_rows(&server, database).await;
+    assert_eq!(Vec::from_iter(locked.iter().map(|row| &row[..3])), [[group.as_str(), topic, "1"]]);
+
+    query(&server, &format!("SET sql_log_bin = 0; XA ROLLBACK '{NAME}'")).await;
+    assert_eq!(locked_offset_rows(&server, database).await, Vec::<Vec<String>>::new());
+    pipeline.expect_success("computed", "run --until-end").await;
+    assert_eq!(database.count("computed").await, pipeline.sent.get());
 }

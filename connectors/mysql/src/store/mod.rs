@@ -51,7 +51,6 @@ mod inbox;
 mod operable;
 mod outbox;
 mod partition_lists;
-mod prepared; // Finds XA transactions that a crash has left prepared.
 mod settle;
 mod sql_transaction;
 mod tables;
@@ -118,8 +117,6 @@ pub struct Mysql {
     incomplete_rollback: AtomicBool,
     /// The last time at which a handler was suspected of ignoring a lock timeout.
     suspected_lock_timeout: SuspectedLockTimeout,
-    /// Set once the server has refused to list its prepared XA transactions.
-    cannot_list_xa: AtomicBool,
 }
 
 /// Registers the MySQL error classifier. Call it before running a query without a store.
@@ -166,7 +163,6 @@ impl Mysql {
             summaries: offsets::Summaries::default(),
             incomplete_rollback: AtomicBool::new(false),
             suspected_lock_timeout: SuspectedLockTimeout::default(),
-            cannot_list_xa: AtomicBool::new(false),
         })
     }
 

@@ -46,7 +46,6 @@ oncesink_sql::with_shared_methods! {
         async fn advice(&self) -> Result<TargetCheck, Failure> {
             let mut advice = Self::advice(self).await?;
             advice.capacity = Some(self.capacity().await?);
-            advice.problems = super::prepared::problems(self).await?;
             Ok(advice)
         }
 

@@ -172,13 +172,6 @@ impl SqlStore for Mysql {
         Ok(true)
     }
 
-    async fn abandoned_locks(
-        &self,
-        control: &mut ControlTransaction,
-    ) -> Result<offsets::AbandonedLocks, Failure> {
-        super::prepared::locked_rows(self, control.sql()).await
-    }
-
     async fn run_ddl(tx: &mut Tx, script: &str) -> Result<(), String> {
         tx.sql().execute(script).await.map(drop).map_err(|error| error.to_string())
     }

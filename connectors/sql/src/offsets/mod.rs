@@ -6,7 +6,7 @@
 //! database locks rows.
 
 mod store;
-pub use store::{AbandonedLocks, SqlStore, SqlTransaction};
+pub use store::{SqlStore, SqlTransaction};
 
 mod statement;
 pub use statement::{Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, fill};

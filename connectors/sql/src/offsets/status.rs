@@ -37,7 +37,6 @@ pub(super) async fn status_within<S: SqlStore>(
     // The summaries are read afterwards, so that a row that was just paused comes with its pause.
     let letters = store.summaries().letters(transaction, group).await?;
     let events = store.summaries().events(transaction, group).await?;
-    let mut abandoned = store.abandoned_locks(transaction).await?;
 
     let mut counts = HashMap::new();
     for pending in letters.iter() {
@@ -56,7 +55,7 @@ pub(super) async fn status_within<S: SqlStore>(
 
         // A newer `blocked` event replaces the state, because the row itself could not be updated.
         let failed_claim = events.blocked.get(&key).filter(|logged| logged.at >= row.updated_at);
-        let why = abandoned.remove(&key).or_else(|| failed_claim.map(|logged| logged.event.reason()));
+        let why = failed_claim.map(|logged| logged.event.reason());
         rows.push(store.complete_status(row.unclaimed(why)));
     }
     Ok(Status { rows, clusters, letters, events })

@@ -1,6 +1,5 @@
 //! The two traits through which the shared statements reach a database.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -87,12 +86,6 @@ pub trait SqlStore: Store {
         Ok(false)
     }
 
-    /// Returns the offset rows that a transaction without a session has locked, by consumer group and
-    /// partition. Each comes with a message for the operator.
-    async fn abandoned_locks(&self, _transaction: &mut Self::Transaction) -> Result<AbandonedLocks, Failure> {
-        Ok(AbandonedLocks::new())
-    }
-
     /// Runs a user's DDL statements verbatim. The error is the driver's message.
     async fn run_ddl(tx: &mut Self::Tx, script: &str) -> Result<(), String>;
 
@@ -121,9 +114,6 @@ pub trait SqlStore: Store {
     /// Returns the SQL with which a DBA creates the inbox table and grants access to it.
     async fn inbox_migration_text(&self) -> Result<String, Failure>;
 }
-
-/// See [`SqlStore::abandoned_locks`].
-pub type AbandonedLocks = BTreeMap<(String, TopicPartition), String>;
 
 /// An open transaction on oncesink's own tables. Dropping it rolls it back.
 #[async_trait]

@@ -20,7 +20,7 @@ use oncesink_engine::{
 };
 use oncesink_sql::internal::driver::{DriverSession, ScriptConnection};
 use oncesink_sql::internal::offsets::inbox::InboxSql;
-use oncesink_sql::internal::offsets::{AbandonedLocks, QueryParameter, ResultRow, SqlStore};
+use oncesink_sql::internal::offsets::{QueryParameter, ResultRow, SqlStore};
 
 use super::connection::PoolConnection;
 use super::{Driver, DriverDatabase, classify};
@@ -252,10 +252,6 @@ impl<D: Driver> SqlStore for DriverStore<D> {
         reason: &str,
     ) -> Result<bool, Failure> {
         tx.session.prepare_stop(&mut tx.db, place, reason).await
-    }
-
-    async fn abandoned_locks(&self, transaction: &mut Self::Transaction) -> Result<AbandonedLocks, Failure> {
-        self.database.abandoned_locks(transaction).await
     }
 
     async fn run_ddl(tx: &mut DriverTx<D>, script: &str) -> Result<(), String> {

@@ -4,8 +4,8 @@
 
 use oncesink_sql::internal::dialect::{MYSQL, SqlTokenKind};
 
-/// Runs in place of a refused text. Released programs know this error, with which a server refuses the same
-/// statements in an XA transaction.
+/// Runs in place of a refused text. It raises the error with which a server refuses the same statements in
+/// an XA transaction.
 pub(super) const REFUSAL: &str =
     "SIGNAL SQLSTATE 'XAE07' SET MYSQL_ERRNO = 1399, MESSAGE_TEXT = 'oncesink did not send the statement'";
 
