@@ -48,14 +48,11 @@ impl ExistingInitFiles {
     }
 
     /// Refuses a configuration that this run would not write, because its tables may belong in another
-    /// database. Lines of comments are ignored, since their notes change with the sample. With `only_sink`, so
-    /// are the table mappings.
-    pub(super) fn must_match(&self, path: &Path, config: &str, only_sink: bool) -> Result<(), CliError> {
+    /// database. Lines of comments are ignored, since their notes change with the sample.
+    pub(super) fn must_match(&self, path: &Path, config: &str) -> Result<(), CliError> {
         let options = |text: &str| {
             let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
-            let compared =
-                lines.take_while(|line| !(only_sink && line.starts_with('[') && line.contains(".tables.")));
-            Vec::from_iter(compared.map(str::to_owned))
+            Vec::from_iter(lines.map(str::to_owned))
         };
         if options(&self.config) == options(config) {
             return Ok(());

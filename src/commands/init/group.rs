@@ -48,7 +48,7 @@ pub(super) fn choose(
 }
 
 /// Returns the group that a sink has if its configuration names none.
-pub(super) fn default_name(sink: &SinkSection) -> String {
+fn default_name(sink: &SinkSection) -> String {
     format!("oncesink-{}", sink.name)
 }
 

@@ -155,8 +155,7 @@ pub(crate) fn run(
     let mut files = NewFilesGuard::default();
     let mut scripts: Vec<DdlScript<'_>> = topics.iter().map(DdlScript::from_topic).collect();
     if let Some(earlier) = &earlier {
-        // A file with the default group may come from an older version, which proposed other mappings.
-        earlier.must_match(path, &text, group == group::default_name(sink))?;
+        earlier.must_match(path, &text)?;
         if earlier.sql != offline_sql {
             scripts = vec![DdlScript::from_file(&sql_path, &earlier.sql)];
         }

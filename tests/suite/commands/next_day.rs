@@ -227,12 +227,10 @@ async fn each_database_gets_its_own_group_and_keeps_it<H: TestDatabase>() {
     other_folder.assert_output(&init.replace(database.url(), other_database.url()), 0, "wrote").await;
     assert_ne!(group(folder), group(&other_folder));
 
-    // These files are like those of an older version, which had one group name and no further columns.
+    // A sink with the default group has written to the database.
     let old_group = format!("oncesink-{topic}");
     pipeline.edit(&group(folder), &old_group);
-    folder.write("oncesink.toml", folder.read("oncesink.toml").split("flatten =").next().unwrap());
-    folder.write("oncesink.sql", format!("CREATE TABLE {topic} (id bigint, note text);"));
-    folder.assert_output(&format!("{init} --create && {RUN}"), 0, "ran oncesink.sql").await;
+    folder.assert_output(&format!("{init} --create && {RUN}"), 0, "kept oncesink.toml").await;
 
     pipeline.produce(&[r#"{"id":2,"note":null}"#]).await;
     folder.assert_output(&format!("rm oncesink.toml oncesink.sql && {init}"), 0, "wrote").await;

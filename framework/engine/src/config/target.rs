@@ -174,12 +174,8 @@ pub(crate) fn read(mut section: SectionReader<'_>, kinds: &[SinkKind]) -> Option
 
     let parts = url.as_ref().and_then(|url| address::UrlParts::split(url.expose()));
     let password = section.optional("password", |node| {
-        if parts.is_some_and(|parts| parts.password.is_some()) {
+        if parts.is_some_and(|parts| parts.password.is_some() || parts.parameter("password").is_some()) {
             return Err("url also contains a password; remove one of them".to_owned());
-        }
-        // Released versions accept this combination.
-        if parts.is_some_and(|parts| parts.parameter("password").is_some()) {
-            tracing::warn!("the option password overrides the url's parameter password; remove one of them");
         }
         section::secret(node).cloned()
     });

@@ -155,10 +155,7 @@ impl Failure {
 
     /// Returns whether only a change of the configuration file can fix the failure.
     pub(crate) fn is_configuration_error(&self) -> bool {
-        // Connectors for earlier releases say so by starting a fatal message with the section, and must keep
-        // working. Ours set the cause.
-        let names_section = || self.class == Class::Fatal && self.message.starts_with("[sinks.");
-        self.has_cause(FailureCause::Configuration) || names_section()
+        self.has_cause(FailureCause::Configuration)
     }
 
     /// Prefixes the message with the operation that failed.
@@ -483,7 +480,7 @@ mod tests {
         assert!(Failure::configuration("any text").context("while opening").is_configuration_error());
         assert!(!Failure::fatal("no table orders").is_configuration_error());
         let third_party = Failure::fatal("[sinks.<name>.target]: hook is empty");
-        assert!(third_party.is_configuration_error());
+        assert!(!third_party.is_configuration_error());
         assert_eq!(third_party.of_sink("s").message, "[sinks.s.target]: hook is empty");
     }
 

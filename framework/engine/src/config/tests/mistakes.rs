@@ -371,6 +371,11 @@ fn errors_name_the_location_the_option_and_the_fix() {
             &[],
             "oncesink.toml:8: sinks.o.target.password: url also contains a password",
         ),
+        (
+            target("password = \"x\"").replace("//h/d", "//h/d?password=p"),
+            &[],
+            "oncesink.toml:8: sinks.o.target.password: url also contains a password",
+        ),
         // Secrets.
         (
             target("").replace("postgres://h/d", "${env:NOT_SET}"),

@@ -101,10 +101,19 @@ fn resolved_configuration_shows_the_source_of_each_value() {
 }
 
 #[test]
+fn password_parameter_of_a_url_is_masked() {
+    let text = target("").replace("postgres://h/d", "postgres://app@h/d?sslkey=a&password=hunter2");
+    let shown = resolved(&text, &[]);
+
+    let printed = format!("{}\n{shown:?}", shown.toml());
+    assert!(!printed.contains("hunter2"), "{printed}");
+    assert!(printed.contains("url = \"postgres://app@h/d?sslkey=a&password=***\"\n"), "{printed}");
+}
+
+#[test]
 fn secrets_are_masked_and_references_are_shown() {
     let text = target("password = \"${env:PW}\"\napi_token = \"hunter2\"")
-        .replace("[sinks.o]\n", "sasl.password = \"hunter2\"\n[sinks.o]\n")
-        .replace("postgres://h/d", "postgres://app@h/d?sslkey=a&password=hunter2");
+        .replace("[sinks.o]\n", "sasl.password = \"hunter2\"\n[sinks.o]\n");
     let shown =
         resolved(&text, &[("PW", "hunter2"), ("ONCESINK_SINKS__O__TARGET__CLIENT_SECRET", "hunter2")]);
     let printed = format!("{}\n{shown:?}", shown.toml());
@@ -112,7 +121,6 @@ fn secrets_are_masked_and_references_are_shown() {
     for line in [
         "sasl.password = \"***\"\n",
         "password = \"${env:PW}\"\n",
-        "url = \"postgres://app@h/d?sslkey=a&password=***\"\n",
         "api_token = \"***\"\n",
         "# from ONCESINK_SINKS__O__TARGET__CLIENT_SECRET\n",
     ] {
