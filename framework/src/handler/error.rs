@@ -5,7 +5,7 @@ use std::fmt;
 
 use anyhow::Chain;
 use oncesink_engine::internal::custom_sink::{self, classify_missing_row};
-use oncesink_engine::{BadRecord, Class, DataError, Failure, Reason, Record, SinkError};
+use oncesink_engine::{BadRecord, Class, DataError, Failure, Record, SinkError};
 use sqlx::error::DatabaseError;
 
 use super::standard;
@@ -28,27 +28,8 @@ pub type HandlerResult<T = ()> = Result<T, HandlerError>;
 #[derive(Debug)]
 pub struct HandlerError(Box<SinkError>);
 
-/// The first version of [`standard::reject`].
-#[doc(hidden)]
-#[must_use = "return the error, as in `return Err(reject(..))`"]
-pub fn reject(code: &'static str) -> HandlerError {
-    let rejection = |code| Failure {
-        data: Some(Box::new(DataError { reason: Reason::Rejected, table: None, column: None })),
-        session_alive: true,
-        ..Failure::new(Class::BadRecord, code)
-    };
-    HandlerError::new(BadRecord::custom_code(code).map_or_else(custom_sink::failed, rejection))
-}
-
-/// The first version of [`standard::retry`].
-#[doc(hidden)]
-#[must_use = "return the error, as in `return Err(retry(..))`"]
-pub fn retry(reason: impl fmt::Display) -> HandlerError {
-    HandlerError::new(custom_sink::not_ready(format!("the handler asks for a retry: {reason}")))
-}
-
 impl HandlerError {
-    fn new(error: impl Into<SinkError>) -> Self {
+    pub(super) fn new(error: impl Into<SinkError>) -> Self {
         Self(Box::new(error.into()))
     }
 

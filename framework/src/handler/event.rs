@@ -7,7 +7,7 @@ use std::sync::Arc;
 use oncesink_engine::{Headers, Record, SinkError, Slice};
 use serde::de::DeserializeOwned;
 
-use super::error::{HandlerError, HandlerResult, reject};
+use super::error::{HandlerError, HandlerResult};
 use super::standard;
 use crate::decode::{Change, Decode};
 
@@ -160,11 +160,11 @@ impl<T> Event<T> {
         Ok(self.record().decode_key()?)
     }
 
-    /// Does the same as [`reject`] for this record. In a batch handler, this saves the search for it.
+    /// Does the same as [`reject`](standard::reject) for this record. In a batch handler, this saves the search for it.
     /// To reject several events at once, use [`Rejections`](super::Rejections).
     #[must_use = "return the error, as in `return Err(event.reject(..))`"]
     pub fn reject(&self, code: &'static str) -> HandlerError {
-        reject(code).of_record(&self.record())
+        HandlerError::new(*standard::reject(code).0).of_record(&self.record())
     }
 }
 

@@ -65,10 +65,10 @@ pub mod standard;
 pub use consumer::Consumer;
 pub use consumer_error::{ConsumerError, ConsumerErrorKind};
 pub use database::HandlerDatabase;
-pub use error::{HandlerError, HandlerResult, reject, retry};
+pub use error::{HandlerError, HandlerResult};
 pub use event::{Csv, Event, FromRecord, Raw, Text};
 pub use function::Handler;
 pub use health::Health;
 #[cfg(any(feature = "mysql", feature = "postgres"))]
-pub use outbox::{OutboxConnection, released_emit as emit};
+pub use outbox::OutboxConnection;
 pub use rejections::Rejections;

@@ -8,7 +8,7 @@ use serde_json::Map;
 
 use super::context::QUALIFIED_OUTBOX;
 use super::driver::DriverDatabase;
-use super::error::{HandlerError, HandlerResult};
+use super::error::HandlerError;
 use super::standard::Error;
 
 const COLUMNS: [&str; 5] = ["aggregate_type", "aggregate_id", "event_type", "payload", "headers"];
@@ -69,21 +69,6 @@ pub fn event_values(
     // An outbox needs the column `headers` only if an event has some.
     values.extend(headers_as_json(headers)?);
     Ok(values)
-}
-
-/// The first version of [`standard::emit`](super::standard::emit).
-///
-/// # Errors
-/// Fails like that function.
-#[doc(hidden)]
-pub async fn released_emit(
-    connection: &mut impl OutboxConnection,
-    aggregate_type: &str,
-    aggregate_id: impl ToString,
-    event_type: &str,
-    payload: &(impl Serialize + ?Sized),
-) -> HandlerResult {
-    Ok(emit(connection, aggregate_type, aggregate_id, event_type, payload).await?)
 }
 
 /// Returns the value of the column `headers`. A mistake is reported here, because it would stop the relay.

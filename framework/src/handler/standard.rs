@@ -21,7 +21,7 @@ use std::fmt;
 use std::time::Duration;
 
 use oncesink_engine::internal::custom_sink::{self, copy_error};
-use oncesink_engine::{BadRecord, SinkError};
+use oncesink_engine::{BadRecord, Class, DataError, Failure, Reason, SinkError};
 
 pub use super::context::after_commit;
 use super::error::HandlerError;
@@ -37,14 +37,19 @@ pub struct Error(pub(super) Box<SinkError>);
 /// consists of up to 48 lowercase letters, digits and underscores.
 #[must_use = "return the error, as in `bail!(reject(..))`"]
 pub fn reject(code: &'static str) -> Error {
-    super::reject(code).into()
+    let rejection = |code| Failure {
+        data: Some(Box::new(DataError { reason: Reason::Rejected, table: None, column: None })),
+        session_alive: true,
+        ..Failure::new(Class::BadRecord, code)
+    };
+    Error(Box::new(BadRecord::custom_code(code).map_or_else(custom_sink::failed, rejection).into()))
 }
 
 /// Returns an error that has the record tried again after a back-off, without a limit. The later records of
 /// its partition wait, and other partitions continue. The reason is logged, so it must not quote the record.
 #[must_use = "return the error, as in `bail!(retry(..))`"]
 pub fn retry(reason: impl fmt::Display) -> Error {
-    super::retry(reason).into()
+    Error(Box::new(custom_sink::not_ready(format!("the handler asks for a retry: {reason}")).into()))
 }
 
 /// Does the same as [`retry`] until the record has waited for `limit`, and then the same as [`reject`].
@@ -76,7 +81,7 @@ pub(super) fn displayed_by(cause: &dyn std::error::Error) -> Option<SinkError> {
     DISPLAYED.set(Some(Vec::new()));
     drop(cause.to_string());
 
-    // Released programs use a `HandlerError` as the context of another error, whose meaning must prevail.
+    // If a `HandlerError` is the context of another error, the meaning of that error prevails.
     let counts = |kind: &ErrorType| *kind == ErrorType::Standard || cause.source().is_none();
     DISPLAYED.take()?.into_iter().find(|(kind, _)| counts(kind)).map(|(_, error)| error)
 }

@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use oncesink::config::OnBadRecord;
-use oncesink::handler::{Consumer, HandlerDatabase, HandlerResult, reject};
+use oncesink::handler::standard::reject;
+use oncesink::handler::{Consumer, HandlerDatabase, HandlerResult};
 use oncesink::postgres::{Postgres, PostgresConfig, Tx};
 use oncesink::{Batch, Failure, Sink, SinkError, SinkSettings, SinkTask, Written, async_trait, sqlx};
 use oncesink_test_support::kafka::Record;
@@ -100,7 +101,7 @@ pub(super) type Calls = Arc<AtomicUsize>;
 pub(super) async fn pay<C: Sql>(db: &mut C, payment: Payment, calls: &Calls) -> HandlerResult {
     calls.fetch_add(1, Ordering::Relaxed);
     db.run(&format!("INSERT INTO payments VALUES ({})", payment.id)).await?;
-    if debit(db, &payment).await? { Ok(()) } else { Err(reject("no_funds")) }
+    if debit(db, &payment).await? { Ok(()) } else { Err(reject("no_funds").into()) }
 }
 
 /// Debits each payment, and then inserts all of them.

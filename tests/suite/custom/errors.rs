@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail};
-use oncesink::handler::{Consumer, Event, HandlerError, HandlerResult, reject, retry, standard};
+use oncesink::handler::standard::{reject, retry};
+use oncesink::handler::{Consumer, Event, HandlerError, HandlerResult, standard};
 use oncesink::postgres::Postgres;
 use oncesink::sqlx::{self, PgConnection};
 use oncesink::testing::{HandlerOutcome, TestRecord};
@@ -50,7 +51,7 @@ async fn wait_for_problem(consumer: &Consumer<Postgres, Calls>, texts: [&str; 2]
 async fn a_retry_holds_only_its_own_partition() {
     async fn patient(db: &mut PgConnection, payment: Payment, calls: &Calls) -> HandlerResult {
         if db.number(&format!("SELECT count(*) FROM accounts WHERE id = {}", payment.account)).await? == 0 {
-            return Err(retry("the account is not open yet"));
+            return Err(retry("the account is not open yet").into());
         }
         pay(db, payment, calls).await
     }
@@ -98,13 +99,13 @@ async fn a_wrapped_database_error_keeps_its_meaning() {
         let duplicate = "INSERT INTO accounts VALUES (0, 0)";
         match &*how {
             "context" => Ok(db.run(duplicate).await.context("opening")?),
-            "retry as context" => Ok(db.run(duplicate).await.context(retry("later"))?),
+            "retry as context" => Ok(db.run(duplicate).await.context(HandlerError::from(retry("later")))?),
             "source" => Ok(db.run(duplicate).await.map_err(Wrapper::Source)?),
             "transparent" => Ok(db.run(duplicate).await.map_err(Wrapper::Transparent)?),
             "no row" => Ok(db.number("SELECT 1 WHERE false").await.map(drop).map_err(anyhow::Error::from)?),
             "no table" => Ok(db.run("DELETE FROM absent").await?),
-            "retry" => Err(retry("later")),
-            _ => Err(reject("Not a code")),
+            "retry" => Err(retry("later").into()),
+            _ => Err(reject("Not a code").into()),
         }
     }
     let bank = <Bank>::new(1, 100).await;
@@ -137,7 +138,7 @@ async fn the_errors_of_an_application_keep_the_meaning_of_their_source() {
         Caused(#[source] anyhow::Error),
     }
     async fn fail(db: &mut PgConnection, how: String) -> anyhow::Result<()> {
-        let rejection = standard::reject("sold_out");
+        let rejection = reject("sold_out");
         match &*how {
             "plain" => bail!(rejection),
             "with context" => Err(rejection).context("ordering"),
@@ -147,7 +148,7 @@ async fn the_errors_of_an_application_keep_the_meaning_of_their_source() {
             "wrapped context" => bail!(ShopError::Other(None::<()>.context(rejection).unwrap_err())),
             "context as source" => bail!(ShopError::Caused(anyhow::anyhow!("no").context(rejection))),
             "same text" => bail!("{rejection}"),
-            "retry" => bail!(ShopError::from(standard::retry("later"))),
+            "retry" => bail!(ShopError::from(retry("later"))),
             "emit" => standard::emit(db, "order", 1, "placed", &1).await.context("announcing"),
             _ => Ok(db.number("SELECT 1 WHERE false").await.map(drop).map_err(ShopError::from)?),
         }
@@ -240,13 +241,13 @@ async fn a_boxed_error_keeps_its_meaning() {
         match &*how {
             "database" => Ok(db.run(duplicate).await?),
             "anyhow" => Ok(db.run(duplicate).await.context("opening")?),
-            "retry" => Err(standard::retry("later").into()),
+            "retry" => Err(retry("later").into()),
             _ => Err("the rates are unavailable".into()),
         }
     }
 
     async fn fail_locally(_: &mut PgConnection, _: String) -> Result<(), Box<dyn std::error::Error>> {
-        Err(standard::reject("sold_out").into())
+        Err(reject("sold_out").into())
     }
 
     let bank = <Bank>::new(1, 100).await;
@@ -265,7 +266,7 @@ async fn a_boxed_error_keeps_its_meaning() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_mysql_handler_that_rejects_after_a_missing_table_makes_its_record_wait() {
     async fn careless(db: &mut oncesink::mysql::SqlExecutor, table: String) -> HandlerResult {
-        db.run(&format!("INSERT INTO {table} VALUES (0, 0)")).await.map_err(|_| reject("refused"))
+        db.run(&format!("INSERT INTO {table} VALUES (0, 0)")).await.map_err(|_| reject("refused").into())
     }
 
     let bank = Bank::<crate::harness::Mysql>::new(1, 100).await;

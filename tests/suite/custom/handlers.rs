@@ -1,6 +1,7 @@
 //! Handlers on each database.
 
-use oncesink::handler::{Event, HandlerResult, emit, reject};
+use oncesink::handler::standard::{emit, reject};
+use oncesink::handler::{Event, HandlerResult};
 use oncesink::letters::{AcceptedRisks, DeadLetterFilter};
 use oncesink::mysql::SqlExecutor;
 use oncesink::sqlx::PgConnection;
@@ -37,7 +38,7 @@ async fn a_batch_handler_can_reject_with_or_without_naming_the_record<P: BankDat
     async fn pay_all<C: Sql>(db: &mut C, payments: Vec<Event<Payment>>) -> HandlerResult {
         for payment in &payments {
             if payment.cents == 0 {
-                return Err(reject("empty"));
+                return Err(reject("empty").into());
             }
             if !debit(db, payment).await? {
                 return Err(payment.reject("no_funds"));
@@ -103,7 +104,7 @@ async fn each_topic_goes_to_its_own_handler() {
 async fn only_the_events_of_committed_records_are_published_on_mysql() {
     async fn announce(db: &mut SqlExecutor, payment: Payment) -> HandlerResult {
         emit(db, "account", payment.account, "paid", &payment.id).await?;
-        if debit(db, &payment).await? { Ok(()) } else { Err(reject("no_funds")) }
+        if debit(db, &payment).await? { Ok(()) } else { Err(reject("no_funds").into()) }
     }
     let bank = Bank::<Mysql>::new(1, 100).await;
     bank.send([(1, 0, 60), (2, 0, 60), (3, 0, 10)]).await;

@@ -5,7 +5,8 @@ use std::sync::Mutex;
 
 use oncesink::config::SinkSection;
 use oncesink::entries::{CommitOutcome, EntryStore, EntryTarget, EntryTx, EntryUpdate};
-use oncesink::handler::{Consumer, HandlerDatabase, HandlerResult, reject};
+use oncesink::handler::standard::reject;
+use oncesink::handler::{Consumer, HandlerDatabase, HandlerResult};
 use oncesink::testing::{EntryFixture, Kit, Report, Scenario, SqlTarget};
 use oncesink::{Batch, Failure, Isolation, Sink, SinkError, Written, async_trait};
 use oncesink_test_support::Servers;
@@ -21,7 +22,7 @@ struct Visit {
 async fn count<C: Sql>(db: &mut C, Visit { n }: Visit) -> HandlerResult {
     let count = db.number(&format!("SELECT count(*) FROM visits WHERE n = {n}")).await?;
     if count > 100 {
-        return Err(reject("too_many"));
+        return Err(reject("too_many").into());
     }
     Ok(db.run(&format!("INSERT INTO visits VALUES ({n}, {count})")).await?)
 }

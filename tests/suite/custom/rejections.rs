@@ -3,7 +3,8 @@
 use std::sync::atomic::Ordering;
 
 use oncesink::Isolation;
-use oncesink::handler::{Event, HandlerResult, Rejections, reject};
+use oncesink::handler::standard::reject;
+use oncesink::handler::{Event, HandlerResult, Rejections};
 use oncesink::sqlx::PgConnection;
 use oncesink_test_support::eventually_within;
 
@@ -28,7 +29,7 @@ async fn careless<C: Sql>(db: &mut C, payment: Payment, calls: &Calls) -> Handle
     calls.fetch_add(1, Ordering::Relaxed);
     let update =
         format!("UPDATE accounts SET cents = cents - {} WHERE id = {}", payment.cents, payment.account);
-    db.run(&update).await.map_err(|_| reject("no_funds"))
+    db.run(&update).await.map_err(|_| reject("no_funds").into())
 }
 
 async fn a_lock_timeout_does_not_become_a_dead_letter<P: BankDatabase + TestDatabaseServer>() {

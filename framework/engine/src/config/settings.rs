@@ -73,23 +73,6 @@ impl SinkConfig {
         }
     }
 
-    /// Returns the names of the options that are set, and for which [`SinkSettings`] has no field.
-    fn keys_beyond_settings(&self) -> Vec<&'static str> {
-        let keys = [
-            ("bad_records_max", self.bad_records_max != Some(defaults::BAD_RECORDS_MAX)),
-            (
-                "batch.interval",
-                self.options.batch_interval != SinkOptions::defaults(&self.base).batch_interval,
-            ),
-            ("dedupe", self.dedupe.is_some()),
-            ("start", self.start_group.is_some() || self.options.requires_offsets),
-            ("mirror_offsets", self.mirror_offsets),
-            ("[schema_registry]", self.schemas.has_registry()),
-            ("key_schema and value_schema", self.schemas.files().next().is_some()),
-        ];
-        keys.into_iter().filter_map(|(key, is_set)| is_set.then_some(key)).collect()
-    }
-
     /// Returns the settings for a consumer of these topics, which currently have `partitions` partitions in
     /// total.
     pub(crate) fn consumer(
@@ -146,26 +129,6 @@ impl Deref for SinkConfig {
 }
 
 impl SinkSettings {
-    /// Takes only part of a sink's section: `dedupe`, `start = "group:NAME"`, `start = "none"`,
-    /// `mirror_offsets`, `bad_records_max` and the schema registry have no field here. Logs a warning if the
-    /// section sets one of them.
-    #[deprecated(
-        note = "drops dedupe, start = \"group:NAME\", mirror_offsets, bad_records_max and the schema registry; \
-                use SinkTask::from_section to run a sink, or SinkSettings::for_store to create a store"
-    )]
-    pub fn new(kafka: &KafkaSection, sink: &SinkSection) -> Self {
-        let config = SinkConfig::from_section(kafka, sink);
-        let dropped = config.keys_beyond_settings();
-        if !dropped.is_empty() {
-            tracing::warn!(
-                "{}: SinkSettings::new ignores {}. Create the task with SinkTask::from_section, or set each of them on it",
-                sink.name,
-                dropped.join(", ")
-            );
-        }
-        config.base
-    }
-
     /// The settings that a store such as [`Kafka`](crate::kafka::Kafka) needs from a sink's section. They
     /// are not enough to run the sink: [`SinkTask::from_section`](crate::SinkTask::from_section) takes the
     /// whole section.
