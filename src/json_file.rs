@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use oncesink::config::Config;
+use oncesink::internal::read_text;
 use serde_json::value::RawValue;
 
 use crate::exit::CliError;
@@ -17,11 +17,10 @@ pub(crate) struct JsonFileEntry {
 
 /// Reads the text of a file. `flag` is the command-line flag that named the file, for error messages.
 pub(crate) fn text(path: &Path, flag: &str) -> Result<String, CliError> {
-    let name = path.display().to_string();
-    let bytes = std::fs::read(path).map_err(|error| {
-        CliError::configuration(format!("{name}: cannot be read: {error}; specify another file with {flag}"))
-    })?;
-    Ok(Config::decoded(bytes, &name)?.trim_start_matches('\u{feff}').to_owned())
+    read_text(path).map_err(|error| {
+        let name = path.display();
+        CliError::configuration(format!("{name}: cannot be read: {error}. The flag {flag} names this file"))
+    })
 }
 
 /// Reads all JSON values of a file. Fails if there are none.

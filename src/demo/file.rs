@@ -46,7 +46,7 @@ fn foreign_file_error(name: &str) -> CliError {
 impl DemoFiles {
     /// Creates the files, and replaces those of an earlier demo.
     pub(super) fn prepare(load: &DemoWorkload) -> Result<Self, CliError> {
-        let text = match std::fs::read_to_string(CONFIGURATION) {
+        let text = match oncesink::internal::read_text(Path::new(CONFIGURATION)) {
             Ok(text) => text,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
             Err(error) => return Err(failed(CONFIGURATION, &error)),

@@ -40,7 +40,6 @@ pub(super) fn file(path: &Path, role: ConnectFileRole) -> Result<ConnectorSettin
 }
 
 pub(super) fn text(text: &str, name: &str, role: ConnectFileRole) -> Result<ConnectorSettings, String> {
-    let text = text.trim_start_matches('\u{feff}');
     if role == ConnectFileRole::Connector {
         return document(text, name, role);
     }

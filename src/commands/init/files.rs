@@ -1,10 +1,11 @@
 //! Writes the files of `init`. Either all of them are created or none, and no file is overwritten.
 
-use std::fs::{File, read_to_string};
+use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use oncesink::command_hints::command;
+use oncesink::internal::read_text;
 
 use crate::exit::CliError;
 
@@ -42,9 +43,18 @@ impl ExistingInitFiles {
         Some(file.get("sinks")?.get(sink)?.get("group")?.as_str()?.to_owned())
     }
 
-    /// Returns `None` unless both files can be read.
-    pub(super) fn read(config: &Path, sql: &Path) -> Option<Self> {
-        Some(Self { config: read_to_string(config).ok()?, sql: read_to_string(sql).ok()? })
+    /// Returns `None` unless both files exist.
+    pub(super) fn read(config: &Path, sql: &Path) -> Result<Option<Self>, CliError> {
+        if !config.exists() || !sql.exists() {
+            return Ok(None);
+        }
+
+        let read = |path: &Path| {
+            read_text(path).map_err(|error| {
+                CliError::configuration(format!("{}: cannot be read: {error}", path.display()))
+            })
+        };
+        Ok(Some(Self { config: read(config)?, sql: read(sql)? }))
     }
 
     /// Refuses a configuration that this run would not write, because its tables may belong in another

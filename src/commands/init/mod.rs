@@ -86,7 +86,7 @@ pub(crate) fn run(
     let path =
         &super::shared::new_file::choose_path(config_path, init.topics.first().map_or("", String::as_str))?;
     let sql_path = tables_beside(path);
-    let earlier = if init.create { ExistingInitFiles::read(path, &sql_path) } else { None };
+    let earlier = if init.create { ExistingInitFiles::read(path, &sql_path)? } else { None };
     if earlier.is_none() {
         files::must_be_new(&[path, &sql_path])?;
     }

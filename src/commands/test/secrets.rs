@@ -11,7 +11,6 @@ const PLACEHOLDER: &str = "not-set:1";
 /// Replaces each unresolvable `${env:...}` and `${file:...}` in the connection options with a placeholder.
 /// Line numbers do not change, so error messages stay correct.
 pub(super) fn with_placeholders(text: &str, known: &SupportedKindsAndProperties<'_>) -> String {
-    let text = text.trim_start_matches('\u{feff}');
     let mut found = Vec::new();
     // The configuration parser reports invalid TOML later.
     if let Ok(root) = DeTable::parse(text) {

@@ -22,7 +22,7 @@ async fn unusable_records_file_is_reported_before_the_demo_starts() {
 
     for (content, expected) in [
         ("\n", "mine.jsonl is empty"),
-        ("{\0}\0", "the file is UTF-16"),
+        ("{\0}\0", "mine.jsonl:1: invalid JSON"),
         ("{\"a\":1}\n\n{\"a\":}", "mine.jsonl:3: invalid JSON"),
         ("{\"a\":1}\n7", "mine.jsonl:2: bad record: not a JSON object"),
         ("{}", "no record has a row with fields"),

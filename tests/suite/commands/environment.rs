@@ -18,17 +18,11 @@ fn with_file(bytes: &[u8], args: &[&str]) -> Launch {
 
 #[tokio::test]
 async fn wrong_encoding_and_lookalike_characters_are_reported() {
-    let utf16: Vec<u8> =
-        "\u{feff}".encode_utf16().chain(FILE.encode_utf16()).flat_map(u16::to_le_bytes).collect();
     let windows_1252 = FILE.replace("[sinks.o]", "# caf?\n[sinks.o]").into_bytes();
     let windows_1252 = windows_1252.into_iter().map(|b| if b == b'?' { 0xe9 } else { b });
 
     for (bytes, expected) in [
-        (utf16, "oncesink.toml: the file is UTF-16, which PowerShell writes"),
-        (
-            windows_1252.collect(),
-            "oncesink.toml:3: the byte 0xE9 is not valid UTF-8: the file was probably saved as Windows-1252",
-        ),
+        (Vec::from_iter(windows_1252), "oncesink.toml: cannot be read: it is neither valid UTF-8 nor UTF-16"),
         (
             FILE.replace("\"t\"", "\u{201c}t\u{201d}").into(),
             "oncesink.toml:4: invalid TOML: a curly quote \u{201c} at column 11",
@@ -41,10 +35,19 @@ async fn wrong_encoding_and_lookalike_characters_are_reported() {
         command_output(with_file(&bytes, &["config", "--resolved"]).run(TIMEOUT).await)
             .assert_failure(2, expected);
     }
+}
 
-    let marked = format!("\u{feff}{}", FILE.replace('\n', "\r\n"));
-    command_output(with_file(marked.as_bytes(), &["config", "--resolved"]).run(TIMEOUT).await)
-        .assert_success();
+#[tokio::test]
+async fn configuration_and_secrets_may_have_a_byte_order_mark() {
+    let utf8 = |text: &str| format!("\u{feff}{text}").into_bytes();
+    let utf16 = |text: &str| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let file = FILE.replace("postgres://app@db", "${file:url.txt}").replace('\n', "\r\n");
+
+    for encode in [utf8, utf16] {
+        let launch = with_file(&encode(&file), &["config", "--resolved"]);
+        std::fs::write(launch.path("url.txt"), encode("postgres://app@db\r\n")).expect("writing the file");
+        command_output(launch.run(TIMEOUT).await).assert_success();
+    }
 }
 
 #[tokio::test]

@@ -19,6 +19,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
+use oncesink_engine::internal::read_text;
 use oncesink_engine::{Class, Failure};
 
 /// The locks that this process holds, by the canonical path of the database.
@@ -71,7 +72,7 @@ fn side_file(database: &Path) -> PathBuf {
 /// Returns the description of the process that is recorded in the lock file.
 pub(super) fn holder(database: &Path) -> Option<String> {
     let path = std::fs::canonicalize(database).ok()?;
-    let text = std::fs::read_to_string(side_file(&path)).ok()?;
+    let text = read_text(&side_file(&path)).ok()?;
     let line = text.lines().next()?.trim();
     (!line.is_empty()).then(|| line.to_owned())
 }
@@ -79,7 +80,7 @@ pub(super) fn holder(database: &Path) -> Option<String> {
 /// Returns the reason why the lock holder's last write to the database failed, or `None` if it succeeded.
 pub(super) fn recorded_error(database: &Path) -> Option<String> {
     let path = std::fs::canonicalize(database).ok()?;
-    let text = std::fs::read_to_string(side_file(&path)).ok()?;
+    let text = read_text(&side_file(&path)).ok()?;
     let line = text.lines().nth(1)?.trim();
     (!line.is_empty()).then(|| line.to_owned())
 }

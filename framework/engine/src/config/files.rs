@@ -35,7 +35,7 @@ impl ConfigFiles {
     /// hidden entries, because a volume of Kubernetes has both.
     ///
     /// # Errors
-    /// Fails if a file cannot be read or is not valid UTF-8, or if a directory has no such file.
+    /// Fails if a file cannot be read as text, or if a directory has no such file.
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
         let name = path.display().to_string();
         if !path.is_dir() {

@@ -164,7 +164,6 @@ pub(super) fn parse(
     file: &str,
     problems: &mut ConfigProblems,
 ) -> Result<(Dict, OptionLocations), ConfigError> {
-    let text = text::without_bom(text);
     let starts: Vec<usize> = text.match_indices('\n').map(|(at, _)| at + 1).collect();
     let line = |offset: usize| 1 + starts.partition_point(|start| *start <= offset);
     let root = DeTable::parse(text).map_err(|error| {

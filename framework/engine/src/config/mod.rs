@@ -109,15 +109,9 @@ impl Config {
     /// Reads the text of a file. Use this to parse a file more than once, because it may be a pipe.
     ///
     /// # Errors
-    /// Fails if the file cannot be read or is not valid UTF-8.
+    /// Fails if the file cannot be read, or is neither valid UTF-8 nor UTF-16 with a byte order mark.
     pub fn text(path: &Path) -> Result<String, ConfigError> {
         text::read(path)
-    }
-
-    /// Decodes the bytes of any file as UTF-8. The error says how to convert the file.
-    #[doc(hidden)]
-    pub fn decoded(bytes: Vec<u8>, name: &str) -> Result<String, ConfigError> {
-        text::decoded(bytes, name)
     }
 
     /// Parses the text of a configuration, and applies the environment variables over it. `name` is the

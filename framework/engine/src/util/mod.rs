@@ -12,4 +12,5 @@ pub mod path;
 pub(crate) mod plural;
 pub(crate) mod secret;
 pub(crate) mod spelling;
+pub(crate) mod text_file;
 pub(crate) mod units;

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::environment::Environment;
+use super::text_file::read_text;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum SecretPart {
@@ -180,8 +181,7 @@ impl SecretPart {
             Self::Fixed(text) | Self::Variable { value: text, .. } => return Ok(text.clone()),
             Self::File(path) => path,
         };
-        let bytes = std::fs::read(path).map_err(|e| format!("cannot read {}: {e}", path.display()))?;
-        let text = String::from_utf8(bytes).map_err(|_| format!("{} is not UTF-8 text", path.display()))?;
+        let text = read_text(path).map_err(|e| format!("cannot read {}: {e}", path.display()))?;
         let text = text.strip_suffix('\n').unwrap_or(&text);
         Ok(text.strip_suffix('\r').unwrap_or(text).to_owned())
     }
@@ -229,6 +229,25 @@ mod tests {
         assert_eq!(secret.expose(), "<first\n>");
         std::fs::remove_file(&path).unwrap();
         assert!(secret.current().unwrap_err().starts_with("cannot read"));
+    }
+
+    #[test]
+    fn secret_file_loses_its_byte_order_mark_and_is_never_repaired() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let resolve = |bytes: &[u8]| {
+            std::fs::write(&file, bytes).unwrap();
+            Secret::resolve(&format!("${{file:{}}}", file.path().display()), &environment())
+        };
+
+        assert_eq!(resolve(b"\xef\xbb\xbf pw\n").unwrap().expose(), " pw");
+        assert_eq!(resolve(b"\xff\xfep\0w\0\r\0\n\0").unwrap().expose(), "pw");
+
+        let message = resolve(b"hunter\xe9").unwrap_err();
+        assert!(
+            message.starts_with(&format!("cannot read {}: it is neither", file.path().display())),
+            "{message}"
+        );
+        assert!(!message.contains("hunter"), "{message}");
     }
 
     #[test]

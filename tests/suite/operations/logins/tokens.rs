@@ -107,7 +107,7 @@ async fn a_token_file_is_validated_and_reloaded() {
         (format!("\u{feff}{good} \r\n"), 0, ""),
         (format!("Bearer {good}"), 3, "only the token"),
         (format!("\"{good}\""), 3, "only the token"),
-        ("e\0y\0".to_owned(), 3, "save it as UTF-8"),
+        ("e\0y\0".to_owned(), 3, "only the token"),
         ("\n".to_owned(), 3, "it is empty"),
         (token(AUDIENCE, -60), 3, "expired at"),
     ] {

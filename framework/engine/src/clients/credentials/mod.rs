@@ -5,6 +5,11 @@
 pub(crate) mod aws;
 pub(crate) mod http;
 
+use std::io::ErrorKind;
+use std::path::Path;
+
+use crate::util::text_file::read_text;
+
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("no token: {why}")]
 pub(crate) struct TokenError {
@@ -31,11 +36,12 @@ impl TokenError {
 /// variable that names the file.
 pub(crate) fn read(key: &str, path: &str) -> Result<String, TokenError> {
     let flaw = |flaw: &str| format!("{key} = {path}: {flaw}");
-    let bytes = std::fs::read(path)
-        .map_err(|error| TokenError::transient(flaw(&format!("cannot be read: {error}"))))?;
-    let text = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
-    let text = text.ok_or_else(|| TokenError::refused(flaw("not UTF-8 text; save it as UTF-8")))?;
-    match text.trim_start_matches('\u{feff}').trim() {
+    let text = read_text(Path::new(path)).map_err(|error| TokenError {
+        why: flaw(&format!("cannot be read: {error}")),
+        is_refusal: error.kind() == ErrorKind::InvalidData,
+    })?;
+
+    match text.trim() {
         "" => Err(TokenError::transient(flaw("it is empty"))),
         text => Ok(text.to_owned()),
     }

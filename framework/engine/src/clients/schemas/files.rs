@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::{Language, RegisteredSchema, SchemaFile, without_comments};
+use crate::util::text_file::read_text;
 
 impl SchemaFile {
     /// Reads an Avro schema. Each of `imports` may use the named types of those before it.
@@ -25,9 +26,7 @@ impl SchemaFile {
 }
 
 fn read(path: &Path) -> Result<String, String> {
-    let text = std::fs::read_to_string(path);
-    let text = text.map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-    Ok(text.trim_start_matches('\u{feff}').to_owned())
+    read_text(path).map_err(|error| format!("cannot read {}: {error}", path.display()))
 }
 
 /// Reads a `.proto` file and everything that it imports, each file once.
