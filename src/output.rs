@@ -93,7 +93,7 @@ pub(crate) fn now_ms() -> i64 {
 pub(crate) fn bytes(bytes: &[u8]) -> String {
     match std::str::from_utf8(bytes) {
         Ok(text) => text.to_owned(),
-        Err(_) => bytes.iter().fold("\\x".to_owned(), |digits, byte| format!("{digits}{byte:02x}")),
+        Err(_) => format!("\\x{}", hex::encode(bytes)),
     }
 }
 

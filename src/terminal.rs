@@ -4,6 +4,7 @@
 
 use std::io::IsTerminal;
 
+use console::measure_text_width;
 use oncesink::internal::command_hints;
 
 /// The width of a terminal that does not report one.
@@ -73,7 +74,11 @@ impl Terminal {
     pub(crate) fn table(self, rows: &[Vec<String>]) -> String {
         let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
         let widest = |column: usize| {
-            rows.iter().filter_map(|row| row.get(column)).map(|cell| visible_width(cell)).max().unwrap_or(0)
+            rows.iter()
+                .filter_map(|row| row.get(column))
+                .map(|cell| measure_text_width(cell))
+                .max()
+                .unwrap_or(0)
         };
         let widths: Vec<usize> = (0..columns).map(widest).collect();
         rows.iter().map(|row| format!("{}\n", self.row(row, &widths).trim_end())).collect()
@@ -82,13 +87,14 @@ impl Terminal {
     fn row(self, row: &[String], widths: &[usize]) -> String {
         let Some((last, leading)) = row.split_last() else { return String::new() };
         let pad = |(cell, width): (&String, &usize)| {
-            format!("{cell}{}", " ".repeat(width - visible_width(cell) + 2))
+            format!("{cell}{}", " ".repeat(width - measure_text_width(cell) + 2))
         };
         let cells: Vec<String> = leading.iter().zip(widths).map(pad).collect();
-        let (start, column) = (cells.concat(), cells.iter().map(|cell| visible_width(cell)).sum::<usize>());
+        let (start, column) =
+            (cells.concat(), cells.iter().map(|cell| measure_text_width(cell)).sum::<usize>());
         match self.width {
             Some(width) if column + LAST_COLUMN_MIN <= width => fill(&start, words(last), column, width),
-            Some(width) if column + visible_width(last) > width => {
+            Some(width) if column + measure_text_width(last) > width => {
                 let start = fill("", cells.iter().map(String::as_str), ROW_INDENT, width);
                 format!("{start}\n{}", fill(&" ".repeat(ROW_INDENT), words(last), ROW_INDENT, width))
             }
@@ -99,15 +105,15 @@ impl Terminal {
 
 /// Appends words to `start`, and begins an indented line whenever the next word does not fit.
 fn fill<'w>(start: &str, words: impl IntoIterator<Item = &'w str>, indent: usize, width: usize) -> String {
-    let (mut text, mut column) = (start.to_owned(), visible_width(start));
+    let (mut text, mut column) = (start.to_owned(), measure_text_width(start));
     for word in words {
-        if column > indent && column + visible_width(word.trim_end()) > width {
+        if column > indent && column + measure_text_width(word.trim_end()) > width {
             text.truncate(text.trim_end().len());
             text += &format!("\n{}", " ".repeat(indent));
             column = indent;
         }
         text += word;
-        column += visible_width(word);
+        column += measure_text_width(word);
     }
     text.trim_end().to_owned()
 }
@@ -132,14 +138,6 @@ fn words(text: &str) -> Vec<&str> {
         rest = after;
     }
     words
-}
-
-/// Counts the characters of a text, without its colour codes.
-fn visible_width(text: &str) -> usize {
-    let mut parts = text.split('\x1b');
-    let first = parts.next().unwrap_or_default();
-    let others = parts.map(|part| part.split_once('m').map_or(part, |(_, text)| text));
-    [first].into_iter().chain(others).map(|part| part.chars().count()).sum()
 }
 
 /// Escapes control characters, so that text from a record or a server cannot control the terminal.

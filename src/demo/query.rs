@@ -85,8 +85,7 @@ fn value(row: &SqliteRow, index: usize) -> Value {
 
 fn blob(raw: SqliteValueRef<'_>) -> Value {
     let bytes = <Vec<u8> as sqlx::Decode<'_, sqlx::Sqlite>>::decode(raw).unwrap_or_default();
-    let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-    format!("x'{digits}'").into()
+    format!("x'{}'", hex::encode(bytes)).into()
 }
 
 fn format_value(value: &Value) -> String {

@@ -185,7 +185,7 @@ fn preview(operation: &Operation) -> Preview {
     let text = |name: &str, bytes: &[u8]| {
         let shown = match std::str::from_utf8(bytes) {
             Ok(text) => serde_json::Value::from(text).to_string(),
-            Err(_) => bytes.iter().fold("\\x".to_owned(), |digits, byte| format!("{digits}{byte:02x}")),
+            Err(_) => format!("\\x{}", hex::encode(bytes)),
         };
         (name.to_owned(), shown)
     };

@@ -4,6 +4,9 @@
 //! Invariants: a table that oncesink did not create is never overwritten. The operator must say what the
 //! offsets in an adopted table mean, because that is never guessed.
 
+use std::hash::Hasher;
+
+use fnv::FnvHasher;
 use oncesink_engine::Failure;
 use oncesink_engine::internal::store::OffsetsTableProblem;
 use oncesink_engine::store::operator_rules::OffsetMeaning;
@@ -250,6 +253,14 @@ pub fn check_group(group: &str) -> Result<(), Failure> {
         )));
     }
     Ok(())
+}
+
+/// Hashes the name of a consumer group. Processes of different versions find each other's sessions and locks
+/// by this value, so it must never change.
+pub fn group_hash(group: &str) -> u64 {
+    let mut hasher = FnvHasher::default();
+    hasher.write(group.as_bytes());
+    hasher.finish()
 }
 
 /// Checks that `group` is the consumer group for which the store was created.

@@ -12,11 +12,12 @@ use oncesink::internal::outbox::dead_events::DeadEvent;
 use oncesink::letters::NEW;
 use serde_json::{Value, json};
 
-use super::list::{bytes, cell, columns};
+use super::list::{cell, columns};
 use crate::arguments::DeadLettersCommand;
 use crate::commands::shared::cluster;
 use crate::commands::{CommandContext, sink_error};
 use crate::exit::{CliError, Exit};
+use crate::output::bytes;
 
 /// How many of the events that cannot be replayed the text output names.
 const LISTED_MAX: usize = 10;

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{SelectedDeadLetters, invalid_dead_letter_error};
 use crate::exit::{CliError, Exit};
-use crate::output::timestamp;
+use crate::output::{bytes, timestamp};
 use crate::terminal::{Terminal, escaped};
 
 impl SelectedDeadLetters<'_> {
@@ -131,13 +131,5 @@ pub(super) fn cell(object: &Value, name: &str) -> String {
         (Value::Null, _) => "-".to_owned(),
         (Value::String(text), _) => escaped(text),
         (other, _) => escaped(&other.to_string()),
-    }
-}
-
-/// Returns the bytes as text if they are valid UTF-8, and as hexadecimal digits otherwise.
-pub(super) fn bytes(bytes: &[u8]) -> String {
-    match std::str::from_utf8(bytes) {
-        Ok(text) => text.to_owned(),
-        Err(_) => bytes.iter().fold("\\x".to_owned(), |digits, byte| digits + &format!("{byte:02x}")),
     }
 }

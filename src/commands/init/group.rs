@@ -62,9 +62,13 @@ fn derived_name(sink: &SinkSection, is_file: bool) -> String {
         Some(_) => without_password(url),
         None => format!("{url} {host} {}", std::env::current_dir().unwrap_or_default().display()),
     };
-    let digest = openssl::sha::sha256(identity.trim().as_bytes());
-    let suffix: String = digest[..SUFFIX_DIGITS / 2].iter().map(|byte| format!("{byte:02x}")).collect();
-    format!("{}-{suffix}", default_name(sink))
+
+    format!("{}-{}", default_name(sink), suffix(identity.trim()))
+}
+
+/// Hashes the identity of a database. A repeated `init` must find the same group, so this must never change.
+fn suffix(identity: &str) -> String {
+    hex::encode(&openssl::sha::sha256(identity.as_bytes())[..SUFFIX_DIGITS / 2])
 }
 
 fn is_local(hosts: &str) -> bool {
@@ -130,4 +134,12 @@ pub(super) async fn describe_progress(
     }
     let reset = format!("reset {} {} --to earliest --reason \"...\"", sink.name, unfilled.join(" "));
     Ok((hints, Some(command(reset))))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn suffix_of_a_database_never_changes() {
+        assert_eq!(super::suffix("postgres://app@db/shop"), "38b67f08");
+    }
 }

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use oncesink_engine::{Class, Failure};
+use oncesink_sql::internal::bookkeeping::group_hash;
 use sqlx::mysql::{MySqlConnectOptions, MySqlRow, MySqlSslMode};
 use sqlx::{Connection, Executor, MySqlConnection, Row};
 use tokio::sync::OwnedMutexGuard;
@@ -51,19 +52,12 @@ const CIPHER: &str = "SHOW SESSION STATUS LIKE 'Ssl_version'";
 /// Returns the prefix of the lock names of a group's sessions. A full name has 58 of the allowed 64
 /// characters.
 pub(super) fn lock_name_prefix(group: &str) -> String {
-    format!("oncesink/{:016x}/", fnv1a(group.as_bytes()))
+    format!("oncesink/{:016x}/", group_hash(group))
 }
 
 /// Returns a name that no other session has.
 pub(super) fn new_lock_name(group: &str) -> String {
     format!("{}{}", lock_name_prefix(group), Uuid::new_v4().simple())
-}
-
-/// Computes the FNV-1a hash. Unlike the standard library's hasher, it is the same in every release.
-fn fnv1a(bytes: &[u8]) -> u64 {
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
-        (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3)
-    })
 }
 
 /// Opens a session and applies our settings. It rejects a read-only server.
@@ -264,5 +258,10 @@ mod tests {
         let name = format!("{}{}", lock_name_prefix(&"g".repeat(255)), Uuid::nil().simple());
         assert_eq!(name.len(), 58);
         assert_ne!(lock_name_prefix("a"), lock_name_prefix("b"));
+    }
+
+    #[test]
+    fn lock_name_of_a_group_never_changes() {
+        assert_eq!(lock_name_prefix("bücher"), "oncesink/245d24a5f2e63fd2/");
     }
 }

@@ -3,6 +3,7 @@
 //! Invariant: a name enters a statement only in quotes, and only if the server would not truncate it.
 
 use oncesink_engine::Failure;
+use oncesink_sql::internal::bookkeeping::group_hash;
 
 /// The maximum length of an identifier in bytes. The server truncates longer ones.
 const IDENTIFIER_MAX: usize = 63;
@@ -57,14 +58,7 @@ pub(super) fn application_name(group: &str) -> String {
     }
     let plain: String =
         whole.chars().map(|c| if (' '..='~').contains(&c) { c } else { '?' }).take(46).collect();
-    format!("{plain}~{:016x}", fnv1a(group.as_bytes()))
-}
-
-/// Computes the FNV-1a hash. Unlike the standard library's hasher, it is the same in every release.
-pub(super) fn fnv1a(bytes: &[u8]) -> u64 {
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
-        (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3)
-    })
+    format!("{plain}~{:016x}", group_hash(group))
 }
 
 #[cfg(test)]
@@ -94,5 +88,10 @@ mod tests {
         assert_eq!(long('a').len(), 63);
         assert_ne!(application_name("bücher"), application_name("bäcker"));
         assert!(application_name("bücher").is_ascii());
+    }
+
+    #[test]
+    fn application_name_of_a_group_never_changes() {
+        assert_eq!(application_name("bücher"), "oncesink b?cher~245d24a5f2e63fd2");
     }
 }

@@ -10,12 +10,12 @@ use std::sync::atomic::AtomicBool;
 
 use oncesink_engine::Statements;
 use oncesink_engine::internal::store::SessionSharing;
+use oncesink_sql::internal::bookkeeping::group_hash;
 use oncesink_sql::internal::offsets::OwnTableNames;
 use oncesink_sql::internal::pool::Lease;
 use sqlx::Connection;
 use uuid::Uuid;
 
-use super::names::fnv1a;
 use super::sharing::PostgresDriver;
 
 /// Identifies a session on the server, even if a later session gets the same process id.
@@ -44,7 +44,7 @@ impl SessionId {
     pub(super) fn pooled(group: &str) -> Self {
         let (random, ..) = Uuid::new_v4().as_fields();
         // Keep the key positive, so that it can be rebuilt from the two unsigned halves in `pg_locks`.
-        let group = (fnv1a(group.as_bytes()) & 0x7fff_ffff).cast_signed();
+        let group = (group_hash(group) & 0x7fff_ffff).cast_signed();
         Self(SessionKey::AdvisoryLock(group << 32 | i64::from(random)))
     }
 
@@ -140,5 +140,16 @@ impl Session {
     /// it.
     pub(super) async fn close(self) {
         self.connection.close().await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn upper_half_of_the_lock_of_a_pooled_session_never_changes() {
+        let SessionKey::AdvisoryLock(key) = SessionId::pooled("bücher").0 else { panic!("not pooled") };
+        assert_eq!(key >> 32, 0x72e6_3fd2);
     }
 }
