@@ -26,6 +26,9 @@ pub const COMPLETENESS: &str = "oncesink_completeness";
 pub const COMPLETE_UNTIL: &str = "oncesink_complete_until";
 /// The schema version that adds the completeness table and its view.
 pub const COMPLETENESS_SINCE: i32 = 2;
+/// The grant that a migration to that version makes necessary.
+const COMPLETENESS_GRANT: &str =
+    "a sink that runs as another database user needs SELECT, INSERT and UPDATE on oncesink_completeness";
 /// The oldest schema version on which a sink can run.
 const OLDEST_VERSION: i32 = 1;
 /// The table that records the applied migrations.
@@ -164,7 +167,8 @@ pub fn version_problem(table: &str, applied: &[i32], migrations: &Migrations) ->
     let newest = newest(migrations);
     if current < OLDEST_VERSION {
         return Some(format!(
-            "{table} is at version {current}, but this release needs {OLDEST_VERSION} or later. Run: {}",
+            "{table} is at version {current}, but this release needs {OLDEST_VERSION} or later. After the \
+             migration, {COMPLETENESS_GRANT}. Run: {}",
             oncesink_engine::command_hints::command("migrate")
         ));
     }
@@ -188,12 +192,14 @@ pub fn expected_tables<'n>(offsets: &'n str, applied: &[i32]) -> impl Iterator<I
 /// was already there, and only its version was not recorded.
 pub fn applied_line(table: &str, version: i32, before: &[i32], existed: bool) -> String {
     match before {
-        [] if existed => format!("found {table} and recorded its version ({version})"),
+        [] if existed => {
+            format!("found {table} and recorded its version ({version}). From now on, {COMPLETENESS_GRANT}")
+        }
         [] => format!(
             "created {table}. Keep schema tools away from the internal tables. If a sink has written to this \
              database before, recover its offsets before you start it. See docs/operations/backups.md"
         ),
-        _ => format!("upgraded {table} (version {version})"),
+        _ => format!("upgraded {table} (version {version}). From now on, {COMPLETENESS_GRANT}"),
     }
 }
 

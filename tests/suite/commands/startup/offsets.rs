@@ -57,7 +57,7 @@ async fn unusable_internal_tables_are_refused() {
             "an older version",
             "DELETE FROM oncesink_migrations",
             &[],
-            &["@s.kafka_offsets is at version 0", "oncesink migrate"],
+            &["@s.kafka_offsets is at version 0", "UPDATE on oncesink_completeness", "oncesink migrate"],
         ),
         refused(
             "no UPDATE",

@@ -72,9 +72,10 @@ async fn version_1_tables_work_and_can_be_upgraded_online() {
     // Another store upgrades the tables, and the first one starts to use the new ones.
     let actions = fixture.store().apply(None).await.unwrap();
     assert!(
-        actions.len() == 1 && actions[0].starts_with("upgraded") && actions[0].ends_with("(version 2)"),
+        actions.len() == 1 && actions[0].starts_with("upgraded") && actions[0].contains("(version 2)"),
         "{actions:?}"
     );
+    assert!(actions[0].ends_with("SELECT, INSERT and UPDATE on oncesink_completeness"), "{actions:?}");
 
     store.note_complete(&[mark(&[7])]).await.unwrap();
     assert!(is_complete(&fixture).await);
