@@ -23,7 +23,7 @@ pub use oncesink_mapping::{
 #[doc(hidden)]
 pub mod internal;
 
-// Documented signatures and the exported macros use these two modules, so their paths must keep working.
+// Documented signatures and the exported macros use these two modules, so they are public.
 #[doc(hidden)]
 pub mod offsets;
 #[doc(hidden)]

@@ -28,7 +28,7 @@ mod origin;
 mod preview;
 mod read_tables;
 mod replica;
-// The documented trait `Database` uses the types of this module, so its path must keep working.
+// The documented trait `Database` uses the types of this module, so it is public.
 #[doc(hidden)]
 pub mod sink;
 mod verify;

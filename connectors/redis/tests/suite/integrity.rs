@@ -7,7 +7,7 @@ use oncesink_test_support::redis::RedisServer;
 
 use crate::fixture::{Fixture, batch, update};
 
-/// The smallest set of permissions that released versions have documented.
+/// The smallest set of permissions with which a sink must keep working.
 const MINIMAL_ACL: &str = "~oncesink:* ~views:* +info +select +eval +evalsha +scan +type +exists +hmget +hset \
                            +hdel +zadd +zrem +zrange +get +incrby";
 const VIEWS: &str = "[{ command = 'incrby', key = 'views:${value.k}' }]";

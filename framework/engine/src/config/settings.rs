@@ -16,8 +16,8 @@ use crate::model::store::controls::DeadLetterRangeSource;
 /// while it runs, but the client's limits are set only once.
 const MATCHES_EXPECTED: usize = 16;
 
-/// The options that no public struct has a field for. A new option becomes a field here, because programs
-/// construct [`SinkSettings`] with a struct literal, so that it cannot get another field.
+/// The options that no public struct has a field for. A new option becomes a field here, because a new field
+/// of [`SinkSettings`] would break its struct literals.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct SinkOptions {
     pub(crate) batch_interval: Duration,

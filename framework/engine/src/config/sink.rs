@@ -1,9 +1,8 @@
 //! The `[sinks.<name>]` section, which says what a sink reads, and how and where it writes.
 //!
-//! `SinkSection` and `SinkSettings` duplicate most of their fields. Existing programs name the fields of
-//! both, so neither struct can contain the other. Both are converted to the private `SinkConfig`, which the
-//! supervisor uses. To add an option, add a field to `SinkOptions`, which the section holds too, and a method
-//! to `SinkTask`.
+//! `SinkSection` and `SinkSettings` duplicate most of their fields. Both are converted to the private
+//! `SinkConfig`, which the supervisor uses. To add an option, add a field to `SinkOptions`, which the section
+//! holds too, and a method to `SinkTask`.
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! The reasons for which a store can refuse a commit, if it checks offsets and records only at that point.
 //!
-//! The released enum [`CommitFailure`] cannot gain variants, so the reason is the source of a [`Failure`].
+//! [`CommitFailure`] has no variant for a refusal, so the reason is the source of a [`Failure`].
 
 use crate::model::error::{BadRecord, Class, CommitFailure, Failure};
 use crate::model::record::TopicPartition;

@@ -374,9 +374,8 @@ pub struct BadRecord {
 }
 
 impl BadRecord {
-    /// More specific codes than those of [`Reason`], which cannot grow because programs match it
-    /// exhaustively. A record with one of these codes has the paired reason, and its message begins with the
-    /// code.
+    /// More specific codes than those of [`Reason`]. A record with one of these codes has the paired reason,
+    /// and its message begins with the code.
     const FINER: [(&'static str, Reason); 4] = [
         (Self::UNKNOWN_RECORD, Reason::UnknownField),
         (Self::NO_ID, Reason::NoKey),
@@ -402,7 +401,7 @@ impl BadRecord {
     }
 
     /// Returns the reason and the message that stand for one of the finer codes, such as
-    /// [`BadRecord::UNKNOWN_SCHEMA`]. [`Reason`] cannot gain variants, so such a code begins the message.
+    /// [`BadRecord::UNKNOWN_SCHEMA`]. [`Reason`] has no variant for it, so such a code begins the message.
     #[doc(hidden)]
     pub fn with_finer_code(code: &'static str, message: impl fmt::Display) -> (Reason, String) {
         let finer = Self::FINER.iter().find(|(known, _)| *known == code);

@@ -1,6 +1,6 @@
 //! The reason codes that a program defines itself, such as `rejected:over_limit`.
 //!
-//! [`BadRecord`] cannot gain a field, so the code is its message. [`BadRecord::code`] returns a static
+//! [`BadRecord`] has no field for it, so the code is its message. [`BadRecord::code`] returns a static
 //! string, so each code is kept for the life of the process. Their number is bounded, because their names
 //! are static too.
 

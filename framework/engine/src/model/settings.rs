@@ -16,8 +16,7 @@ use crate::util::secret::Secret;
 
 /// The settings of one sink. They come from the configuration file, or are built by an embedding program.
 ///
-/// Programs construct this type with all its fields, so it cannot gain more. Other settings are made on the
-/// [`SinkTask`](crate::SinkTask).
+/// Other settings are made on the [`SinkTask`](crate::SinkTask).
 #[derive(Clone, Debug)]
 pub struct SinkSettings {
     /// Returns the sink's name.

@@ -3,9 +3,7 @@
 //! A store cannot tell from such an error whether the server, the size of the batch or one record is at
 //! fault, so it only marks the failure. The mark takes effect when the failure comes from writing records.
 //! Everywhere else the failure keeps its [`Class`](crate::Class) and the server's text, which cannot quote a
-//! record there. The mark is stored as the failure's source, because [`Failure`] cannot get new fields.
-//!
-//! It cannot be a class of its own either, because that public enum cannot gain variants.
+//! record there. The mark is stored as the failure's source.
 
 use std::error::Error;
 use std::fmt;

@@ -1,8 +1,7 @@
 //! Parses the table mappings in the configuration file.
 //!
-//! Invariant: [`Config`] and its types never gain fields or variants, because programs construct and match
-//! them exhaustively. All other options are stored in the types of this module. This module must not use a
-//! database.
+//! The options that [`Config`] and its types lack are stored in the types of this module. This module must
+//! not use a database.
 
 mod column;
 mod condition;

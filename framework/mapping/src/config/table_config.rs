@@ -46,8 +46,8 @@ impl Config {
 
 /// A table mapping, which says where the records of a topic go and how they are written.
 ///
-/// Programs construct this type with all its fields, so it cannot gain more. The other options of a
-/// configuration file are in [`ConfiguredTableMappings`](super::ConfiguredTableMappings).
+/// The other options of a configuration file are in
+/// [`ConfiguredTableMappings`](super::ConfiguredTableMappings).
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(try_from = "TableMappingSection")]
 pub struct TableConfig {

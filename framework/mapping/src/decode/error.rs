@@ -17,7 +17,7 @@ pub(crate) struct RecordError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorCode {
     Reason(Reason),
-    /// One of the constants of [`BadRecord`] that were added after [`Reason`] was released.
+    /// One of the constants of [`BadRecord`] for which [`Reason`] has no variant.
     Finer(&'static str),
 }
 

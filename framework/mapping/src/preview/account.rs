@@ -121,8 +121,7 @@ impl<T: Table> TopicMappings<T> {
         let used_field_count = sample.is_field_used.values().filter(|is_used| **is_used).count();
         let total_field_count = sample.is_field_used.len();
 
-        // The names and the pairs of `Account` are released API. Its field `misread` has all warnings about
-        // the mappings, and not only those about misread values.
+        // The field `misread` has all warnings about the mappings, and not only those about misread values.
         let mut report = Account::new(path_matches, sample.left_out);
         report.fields = Some((used_field_count, total_field_count));
         report.misread = warnings.into_iter().map(NamedWarning::into_pair).collect();

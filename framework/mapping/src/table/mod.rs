@@ -1,5 +1,4 @@
-//! How a connector describes a table and receives its values. These types are released, so they cannot gain
-//! fields or variants.
+//! How a connector describes a table and receives its values.
 
 pub(crate) mod behaviour;
 pub(crate) mod column;

@@ -1,6 +1,6 @@
 //! Compares a stored Kafka cluster id with the one that the brokers report.
 //!
-//! Released versions of oncesink read past the end of the id, up to the next zero byte of the Metadata
+//! Earlier versions of oncesink read past the end of the id, up to the next zero byte of the Metadata
 //! response. If the controller's id was 2^24 or more, they stored up to four bytes of that number with the
 //! cluster id, and up to two bytes of the fields after it. A claim replaces such an id with the right one.
 

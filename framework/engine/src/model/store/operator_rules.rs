@@ -145,8 +145,7 @@ impl fmt::Display for OffsetsTableProblem {
     }
 }
 
-/// A store's checks, and the cause if their only problem is an [`OffsetsTableProblem`]. [`StoreCheckReport`]
-/// cannot gain a field for it, because programs construct that struct.
+/// A store's checks, and the cause if their only problem is an [`OffsetsTableProblem`].
 #[doc(hidden)]
 pub type StoreCheckWithCause = (StoreCheckReport, Option<OffsetsTableProblem>);
 

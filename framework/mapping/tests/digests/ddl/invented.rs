@@ -98,7 +98,7 @@ fn shared_code_does_not_ask_which_database_it_writes_to() {
         "internal.rs: pub use ",
         // This is the database that Debezium read, not the one that is written.
         "SourceDatabase::",
-        // These two defaults connect the released `Target` with its dialect.
+        // These two defaults connect the public `Target` with its dialect.
         ": self.target().map(Target::dialect)",
         ": const TARGET: Target = ",
     ] {
