@@ -74,6 +74,8 @@ pub mod kafka {
     #[cfg(feature = "testing")]
     pub use crate::clients::kafka::store::trial::ConformanceFixture;
     pub use crate::clients::kafka::store::{dead_letter_topic, target_topics, transactional_prefix};
+    #[cfg(feature = "testing")]
+    pub use crate::clients::kafka::writer_queue::RacePoint;
     pub use rdkafka::types::RDKafkaErrorCode as ErrorCode;
 
     #[cfg(feature = "testing")]

@@ -25,7 +25,7 @@ pub(crate) enum PolledItem {
 }
 
 impl PolledItem {
-    fn copy_of(item: QueueItem<'_>) -> Option<Self> {
+    pub(crate) fn copy_of(item: QueueItem<'_>) -> Option<Self> {
         match item {
             QueueItem::Record(record) => Some(Self::Record {
                 partition: record.partition(),

@@ -4,4 +4,5 @@ mod group;
 mod lost;
 mod records;
 mod slow_writer;
+mod starts;
 mod stop;

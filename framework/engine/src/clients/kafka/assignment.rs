@@ -4,6 +4,15 @@
 //! reject the whole list and blocks the group. A start has an absolute offset, and its partition is forwarded
 //! to its writer both before and after the assign. A partition whose start failed is not assigned.
 //!
+//! Every start ends with a seek to its own offset, and no writer polls from before the assign until after
+//! that seek. There are two reasons:
+//!
+//! - librdkafka pauses all partitions during a rebalance, and continues each one after the last record that
+//!   was taken from a queue. A writer can take a record just after its partition was unassigned. Only a seek
+//!   clears that position, which would otherwise skip records in the next assignment.
+//! - Only a seek makes librdkafka validate the leader epoch. It also invalidates the records that were
+//!   fetched since the assign, which may come from a truncated log.
+//!
 //! A list from `assignment()` holds references to its partitions, so it is dropped at once. If it outlived
 //! the client, closing would hang.
 
@@ -18,11 +27,12 @@ use rdkafka::{Offset, TopicPartitionList};
 use super::context::{CallbackContext, places};
 use super::events::{ConsumerEvent, FetchStart};
 use super::ffi::{SharedClient, set_leader_epoch, wake_leaders};
-use super::writer_queue::WriterQueue;
+use super::writer_queue::{RacePoint, WriterQueue};
 use crate::model::record::TopicPartition;
 
-/// The timeout of a seek. A seek only involves librdkafka's own thread, and takes about a millisecond.
-const SEEK: Duration = Duration::from_millis(500);
+/// The timeout of a seek. It involves only librdkafka's own thread, and takes milliseconds. The limit allows
+/// for thousands of partitions on a busy machine, because all of them fail if it is reached.
+const SEEK: Duration = Duration::from_secs(5);
 
 /// Returns the partitions that are currently assigned.
 pub(super) fn assigned(client: &SharedClient) -> Vec<TopicPartition> {
@@ -104,7 +114,8 @@ pub(super) fn assign(
     let mut outcomes: Vec<Result<(), String>> =
         starts.iter().map(|start| prepare(queues, &assigned, start)).collect();
 
-    let ready: Vec<usize> = (0..starts.len()).filter(|&i| outcomes[i].is_ok()).collect();
+    let polling_locks = Vec::from_iter(queues.iter().map(|queue| queue.lock_polling()));
+    let ready = succeeded(&outcomes);
     if incremental_assign(client, ready.iter().map(|&i| &starts[i])).is_err() {
         // librdkafka rejects the whole list, so retry one by one to keep a bad element from blocking the
         // others.
@@ -112,15 +123,38 @@ pub(super) fn assign(
             outcomes[i] = incremental_assign(client, [&starts[i]]).map_err(|error| error.to_string());
         }
     }
-    for (start, outcome) in starts.iter().zip(&mut outcomes) {
-        if outcome.is_ok() {
-            *outcome = follow_up(client, queues, start);
-        }
+
+    // An earlier unassign that has only just completed may have removed the first forward.
+    let newly_assigned = succeeded(&outcomes);
+    for &i in &newly_assigned {
+        outcomes[i] = forward(queues, &starts[i]);
     }
-    let begun = starts.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_ok());
-    let begun: Vec<TopicPartition> = begun.map(|(start, _)| start.place.clone()).collect();
-    wake_brokers(client, &begun);
+    queues.iter().for_each(|queue| queue.reach(RacePoint::BeforeSeek));
+
+    let forwarded = succeeded(&outcomes);
+    let results = seek(client, &Vec::from_iter(forwarded.iter().map(|&i| &starts[i])));
+    for (i, result) in forwarded.into_iter().zip(results) {
+        outcomes[i] = result.map_err(|error| format!("the client cannot seek to its offset: {error}"));
+    }
+
+    let (begun, failed): (Vec<usize>, Vec<usize>) =
+        newly_assigned.into_iter().partition(|&i| outcomes[i].is_ok());
+    let places = |indexes: &[usize]| Vec::from_iter(indexes.iter().map(|&i| starts[i].place.clone()));
+    if !failed.is_empty() {
+        unassign(client, queues, &places(&failed));
+    }
+    drop(polling_locks);
+
+    for start in begun.iter().map(|&i| &starts[i]) {
+        queues[start.writer].add(&start.place, start.offset);
+    }
+    wake_brokers(client, &places(&begun));
     starts.into_iter().zip(outcomes).map(|(start, outcome)| answer(start, outcome)).collect()
+}
+
+/// Returns the indexes of the starts that have not failed so far.
+fn succeeded(outcomes: &[Result<(), String>]) -> Vec<usize> {
+    (0..outcomes.len()).filter(|&i| outcomes[i].is_ok()).collect()
 }
 
 /// Rejects a start that librdkafka would misinterpret, and forwards the partition to its writer's queue.
@@ -143,14 +177,19 @@ fn forward(queues: &[Arc<WriterQueue>], start: &FetchStart) -> Result<(), String
     queue.main.receive(&start.place).then_some(()).ok_or_else(|| "librdkafka has no queue for it".into())
 }
 
-fn incremental_assign<'a>(
-    client: &SharedClient,
-    starts: impl IntoIterator<Item = &'a FetchStart>,
-) -> KafkaResult<()> {
+fn offsets_of<'a>(starts: impl IntoIterator<Item = &'a FetchStart>) -> KafkaResult<TopicPartitionList> {
     let mut list = TopicPartitionList::new();
     for start in starts {
         list.add_partition_offset(&start.place.topic, start.place.partition, Offset::Offset(start.offset))?;
     }
+    Ok(list)
+}
+
+fn incremental_assign<'a>(
+    client: &SharedClient,
+    starts: impl IntoIterator<Item = &'a FetchStart>,
+) -> KafkaResult<()> {
+    let list = offsets_of(starts)?;
     if list.count() == 0 {
         return Ok(());
     }
@@ -158,33 +197,28 @@ fn incremental_assign<'a>(
     list.elements().iter().try_for_each(|element| element.error())
 }
 
-/// Forwards the partition again and starts the check of its leader epoch. An earlier unassign that has only
-/// just completed may have removed the first forward.
-fn follow_up(client: &SharedClient, queues: &[Arc<WriterQueue>], start: &FetchStart) -> Result<(), String> {
-    let done = forward(queues, start).and_then(|()| match start.leader_epoch {
-        Some(epoch) => seek(client, start, epoch),
-        None => Ok(()),
-    });
-    match done {
-        Ok(()) => queues[start.writer].add(&start.place, start.offset),
-        Err(_) => unassign(client, queues, std::slice::from_ref(&start.place)),
+/// Seeks to the offsets at which the partitions start anyway, and returns one result for each. With a leader
+/// epoch, librdkafka asks the leader whether the log was truncated, and reports that through the writer's
+/// queue.
+///
+/// A seek fails if librdkafka has deferred the start, as it does during an offset commit.
+fn seek(client: &SharedClient, starts: &[&FetchStart]) -> Vec<KafkaResult<()>> {
+    if starts.is_empty() {
+        return Vec::new();
     }
-    done
-}
 
-/// Seeks to the offset at which the partition starts anyway. Only a seek with a leader epoch makes librdkafka
-/// ask the leader whether the log was truncated. The result arrives through the writer's queue.
-fn seek(client: &SharedClient, start: &FetchStart, epoch: i32) -> Result<(), String> {
-    let mut list = TopicPartitionList::new();
-    let place = &start.place;
-    list.add_partition_offset(&place.topic, place.partition, Offset::Offset(start.offset))
-        .map_err(|error| error.to_string())?;
-    set_leader_epoch(&mut list, 0, epoch);
-    let list = client.seek_partitions(list, SEEK).map_err(|error| error.to_string())?;
-    list.elements()
-        .iter()
-        .try_for_each(|element| element.error())
-        .map_err(|error| format!("its leader epoch cannot be checked: {error}"))
+    let sought = offsets_of(starts.iter().copied()).and_then(|mut list| {
+        for (index, start) in starts.iter().enumerate() {
+            if let Some(epoch) = start.leader_epoch {
+                set_leader_epoch(&mut list, index, epoch);
+            }
+        }
+        client.seek_partitions(list, SEEK)
+    });
+    match sought {
+        Ok(list) => list.elements().iter().map(|element| element.error()).collect(),
+        Err(error) => vec![Err(error); starts.len()],
+    }
 }
 
 fn answer(start: FetchStart, outcome: Result<(), String>) -> ConsumerEvent {

@@ -19,9 +19,8 @@
 //!
 //! - `StreamConsumer` can lose wake-ups.
 //! - A paused partition can stay paused after it is resumed.
-//! - `position()` is not needed, because the writers track the next offset of each partition.
-//! - `seek()` is not used to move a partition. `assignment.rs` seeks only to the start offset itself, which
-//!   makes librdkafka validate the leader epoch.
+//! - `position()` never supplies an offset, because the writers track the next offset of each partition.
+//! - `seek()` is not used to move a partition. `assignment.rs` seeks only to the start offset itself.
 
 use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -389,7 +388,7 @@ impl ConsumerThread {
         let assigned = self.membership.places().collect();
         let Some(offsets) = committer.due(&assigned, Instant::now()) else { return };
         if let Err(error) = mirror::list(offsets).and_then(|list| self.consumer_queue.commit(&list)) {
-            committer.answered(Err(error));
+            committer.answered(Err(error), Instant::now());
         }
     }
 
@@ -511,7 +510,7 @@ impl ConsumerThread {
             },
             CallbackEvent::Mirrored(answer) => {
                 if let Some(committer) = &mut self.committer {
-                    committer.answered(answer);
+                    committer.answered(answer, Instant::now());
                 }
             }
             CallbackEvent::Skipping(bytes_per_offset) => {

@@ -153,8 +153,8 @@ pub struct FetchStart {
     pub claim: ClaimNumber,
     /// The next offset to read. It is absolute and never negative.
     pub offset: i64,
-    /// The leader epoch of exactly this offset, which lets the consumer detect a truncated log at the start.
-    /// Use `None` if it is unknown, because the epoch of another offset causes a false alarm.
+    /// The leader epoch of this offset or a later one, which lets the consumer detect a truncated log. Use
+    /// `None` if it is unknown, because an earlier epoch causes a false alarm.
     pub leader_epoch: Option<i32>,
     /// The index of the [`WriterQueueReader`](super::WriterQueueReader) that receives the records.
     pub writer: usize,

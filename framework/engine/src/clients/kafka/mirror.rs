@@ -20,7 +20,8 @@ pub(crate) const MIRRORED: &str = "oncesink: mirrored";
 
 /// The prefix of the metadata of an offset that was taken over. It is followed by the group that took it.
 pub(crate) const TAKEN: &str = "oncesink: taken over by ";
-/// The minimum time between two commits.
+/// The minimum time between a commit's response and the next commit. No partition can start during a commit,
+/// so commits to a slow coordinator must not follow each other directly.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum time between two commits during shutdown.
 const SHUTDOWN_INTERVAL: Duration = Duration::from_millis(100);
@@ -68,6 +69,7 @@ pub(super) struct MirrorCommitter {
     confirmed: OffsetMap,
     /// The offsets of the commit in flight. There is at most one.
     in_flight: Option<OffsetMap>,
+    /// When the last commit was answered.
     last: Option<Instant>,
     interval: Duration,
     failures: u32,
@@ -98,11 +100,11 @@ impl MirrorCommitter {
         {
             return None;
         }
-        self.last = Some(now);
         Some(self.in_flight.insert(wanted.clone()))
     }
 
-    pub(super) fn answered(&mut self, answer: KafkaResult<()>) {
+    pub(super) fn answered(&mut self, answer: KafkaResult<()>, now: Instant) {
+        self.last = Some(now);
         let (in_flight, group) = (self.in_flight.take(), &self.group);
         self.confirmed = in_flight.filter(|_| answer.is_ok()).unwrap_or_default();
         let Err(error) = answer else {
@@ -159,7 +161,7 @@ mod tests {
         mirror.set(&lost, Some(7));
         let only = OffsetMap::from([(kept.clone(), 5)]);
         assert_eq!(committer.due(&[&kept].into(), now), Some(&only));
-        committer.answered(Ok(()));
+        committer.answered(Ok(()), now);
         assert_eq!(committer.due(&[&kept, &lost].into(), now + AGAIN_AFTER), Some(&only));
     }
 
@@ -170,9 +172,11 @@ mod tests {
         mirror.set(&place, Some(5));
         assert!(committer.due(&ours, now).is_some());
         assert!(committer.due(&ours, now + INTERVAL).is_none(), "one is under way");
-        committer.answered(Err(KafkaError::Canceled));
+        let now = now + INTERVAL;
+        committer.answered(Err(KafkaError::Canceled), now);
+        assert!(committer.due(&ours, now).is_none(), "partitions can start after a slow commit");
         assert!(committer.is_behind() && committer.due(&ours, now + INTERVAL).is_some());
-        committer.answered(Ok(()));
+        committer.answered(Ok(()), now + INTERVAL);
         assert!(!committer.is_behind() && committer.due(&ours, now + INTERVAL * 2).is_none());
         mirror.set(&place, Some(3));
         assert!(committer.due(&ours, now + INTERVAL).is_none(), "it rests");

@@ -37,7 +37,7 @@ mod skips;
 mod statistics;
 mod turns;
 pub(crate) mod watchdog;
-mod writer_queue;
+pub(crate) mod writer_queue;
 pub(crate) use refusal::ProducerPermission;
 mod assignment;
 mod last_timeout;

@@ -25,6 +25,32 @@ pub(super) struct WriterQueue {
     side: NativeQueue,
     pub(super) main: NativeQueue,
     state: Mutex<State>,
+    /// The writer holds this from a poll until it has taken the record, and the consumer thread holds it
+    /// while it [starts partitions](super::assignment).
+    polling: Mutex<()>,
+    #[cfg(feature = "testing")]
+    pub(super) race_hook: std::sync::OnceLock<RaceHook>,
+}
+
+/// A point at which a test can pause a thread, to force a race between a writer and the start of a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(feature = "testing"), allow(unreachable_pub))]
+pub enum RacePoint {
+    /// The writer has polled an event, and has not taken its record yet.
+    BeforeTake,
+    /// The consumer thread has assigned partitions, and has not sought their offsets yet.
+    BeforeSeek,
+}
+
+/// The function that a test has called at each [`RacePoint`].
+#[cfg(feature = "testing")]
+pub(super) struct RaceHook(pub(super) Box<dyn Fn(RacePoint) + Send + Sync>);
+
+#[cfg(feature = "testing")]
+impl std::fmt::Debug for RaceHook {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("RaceHook")
+    }
 }
 
 #[derive(Debug, Default)]
@@ -47,7 +73,23 @@ impl WriterQueue {
             side: NativeQueue::new(client, consumer_wake)?,
             main: NativeQueue::new(client, Arc::new(WakePipe::new()?))?,
             state: Mutex::default(),
+            polling: Mutex::default(),
+            #[cfg(feature = "testing")]
+            race_hook: std::sync::OnceLock::new(),
         })
+    }
+
+    /// Waits until nobody else polls this queue or starts partitions, and keeps them out.
+    pub(super) fn lock_polling(&self) -> MutexGuard<'_, ()> {
+        self.polling.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Lets a test pause the calling thread. It does nothing in other builds.
+    pub(super) fn reach(&self, _point: RacePoint) {
+        #[cfg(feature = "testing")]
+        if let Some(RaceHook(hook)) = self.race_hook.get() {
+            hook(_point);
+        }
     }
 
     /// Includes a partition in the turns. It must be assigned, and forwarded to the main queue.

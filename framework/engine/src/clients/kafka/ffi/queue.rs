@@ -25,7 +25,7 @@ use crate::clients::kafka::context::CallbackContext;
 use crate::clients::kafka::fetch_size::QueueMeter;
 use crate::clients::kafka::login::AuthenticatedClient;
 use crate::clients::kafka::turns::ReadProgress;
-use crate::clients::kafka::writer_queue::WriterQueue;
+use crate::clients::kafka::writer_queue::{RacePoint, WriterQueue};
 use crate::model::record::TopicPartition;
 
 /// The consumer client, shared with its queues. It cannot be dropped by accident: either the consumer thread
@@ -265,16 +265,30 @@ impl WriterQueueReader {
         self.meter.allow(value_bytes);
     }
 
-    /// Returns the next item without waiting. The item is valid until the next call.
+    /// Calls `hook` whenever this reader or the consumer thread reaches a [`RacePoint`]. Only the first call
+    /// has an effect.
+    #[cfg(feature = "testing")]
+    pub fn set_race_hook(&self, hook: impl Fn(RacePoint) + Send + Sync + 'static) {
+        let _ = self.queue.race_hook.set(crate::clients::kafka::writer_queue::RaceHook(Box::new(hook)));
+    }
+
+    /// Returns the next item. It waits only while the consumer thread starts partitions, and never for
+    /// records. The item is valid until the next call.
     pub fn poll(&mut self) -> Option<QueueItem<'_>> {
         self.current = None;
+
+        let polling = self.queue.lock_polling();
         // SAFETY: the queue is valid, and we own the returned event.
         let event = unsafe { native::rd_kafka_queue_poll(self.queue.main.0.queue.as_ptr(), 0) };
         let Some(event) = NativeEvent::adopt(event) else {
+            drop(polling);
             self.meter.end_round(Instant::now());
             return None;
         };
+        self.queue.reach(RacePoint::BeforeTake);
         let item = self.current.insert(event).item();
+        drop(polling);
+
         let value = if let QueueItem::Record(record) = &item { record.value() } else { None };
         self.meter.polled(value.map_or(0, <[u8]>::len), || self.queue.main.len());
         if self.meter.is_decision_due() {
