@@ -109,6 +109,7 @@ pub mod store {
         ConnectionBudget, ConnectionDemand, ConnectionGroup, ConnectionLimit, ServerCapacity, SessionSharing,
     };
     pub use crate::model::store::cluster_id::is_same_cluster;
+    pub use crate::model::store::leader_epochs::{EpochChange, LeaderEpochs};
     pub use crate::model::store::operator_rules::{
         OffsetsTableProblem, StoreCheckWithCause, is_other_cluster, skipped_record, waits_at_record,
     };

@@ -3,7 +3,7 @@
 use oncesink::TopicPartition;
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::internal::kafka::{Monitor, PartitionBounds};
-use oncesink::internal::store::{ResetGuard, ResetGuards, StoredSinkName};
+use oncesink::internal::store::{LeaderEpochs, ResetGuard, ResetGuards, StoredSinkName};
 use oncesink::position::StartPolicy;
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{
@@ -55,8 +55,13 @@ impl PlannedReset {
         let (ends, to) = if target == ResetPosition::Stored {
             (Vec::new(), Vec::new())
         } else {
-            let ends = cluster::ends(monitor, kafka, &partitions).await?;
+            let mut ends = cluster::ends(monitor, kafka, &partitions).await?;
             let to = positions(monitor, target, &partitions, &ends).await?;
+
+            // A record that has arrived in between may have a later leader epoch.
+            if to.iter().zip(&ends).any(|(to, ends)| *to > ends.high_watermark) {
+                ends = cluster::ends(monitor, kafka, &partitions).await?;
+            }
             (ends, to)
         };
 
@@ -112,7 +117,8 @@ impl PlannedReset {
             }
         };
 
-        self.partitions.iter().zip(&self.to).filter(|_| stored.is_listed).filter_map(guard).collect()
+        let guards = self.partitions.iter().zip(&self.to).filter(|_| stored.is_listed).filter_map(guard);
+        ResetGuards::from_iter(guards).with_epochs(leader_epochs(&self.partitions, &self.ends))
     }
 
     pub(super) fn reset_to(&self, expect: Option<i64>, policy: StartPolicy) -> ResetTarget<'_> {
@@ -193,6 +199,18 @@ impl PlannedReset {
         });
         duplicates::count_records(&moves.collect::<Vec<_>>(), &self.topic.id, trusts_operator)
     }
+}
+
+/// Returns the current leader epochs of some partitions of one topic, given their bounds.
+pub(super) fn leader_epochs<'p>(
+    partitions: impl IntoIterator<Item = &'p TopicPartition>,
+    ends: &[PartitionBounds],
+) -> LeaderEpochs {
+    let mut epochs = LeaderEpochs::default();
+    for (place, ends) in partitions.into_iter().zip(ends) {
+        epochs.insert(place.partition, ends.leader_epoch, ends.high_watermark);
+    }
+    epochs
 }
 
 /// Returns the id and the partition count of a topic. Fails if the topic does not exist.

@@ -14,6 +14,7 @@ use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{CommandError, OffsetMove, ResetRequest, StatusRow};
 use oncesink::{Failure, OperableStore, Sink, SinkError, SinkSettings};
 
+use super::place::leader_epochs;
 use super::prompt::DeletionPrompt;
 use crate::arguments::ResetArgs;
 use crate::commands::{CommandContext, operator_name, store_result};
@@ -174,11 +175,13 @@ impl<'p> PlannedDeletion<'p> {
             }
         };
 
+        let epochs = leader_epochs(planned.iter().map(|moved| &moved.place), ends);
         let deletion = RowDeletion {
             sink: &*self.traced.0,
             tables: &self.traced.1,
             schemas: &self.sink.schemas,
             kafka,
+            epochs: &epochs,
             write_again: arguments.write_again,
             is_dry_run: prompt.is_none() || is_compacted != Some(false),
             warn: &warn,

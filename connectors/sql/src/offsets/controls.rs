@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use oncesink_engine::internal::store::LeaderEpochs;
 use oncesink_engine::internal::store::controls::{
     DeadLetterRangeSource, EventFilter, OperatorControls, StoredEvent,
 };
@@ -68,8 +69,9 @@ impl<S: SqlStore> OperatorControls for SqlOperatorControls<'_, S> {
         &self,
         original: &OriginalOffsets,
         reset: &ResetRequest<'_>,
+        epochs: LeaderEpochs,
     ) -> Result<Vec<OffsetMove>, CommandError> {
-        copies::move_to_copy(self.0, original, reset).await
+        copies::move_to_copy(self.0, original, reset, epochs).await
     }
 
     async fn resume_with_dead_letters(

@@ -1,9 +1,9 @@
 //! Moves stored offsets to a copy of their topic, and finds the rows that the copy's offsets would collide with.
 
 use oncesink_engine::Failure;
-use oncesink_engine::internal::store::ResetGuards;
 use oncesink_engine::internal::store::copies::OriginalOffsets;
 use oncesink_engine::internal::store::events::EventKind;
+use oncesink_engine::internal::store::{LeaderEpochs, ResetGuards};
 use oncesink_engine::store::TopicIdentity;
 use oncesink_engine::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
 use oncesink_mapping::internal::OffsetKey;
@@ -20,6 +20,7 @@ pub(super) async fn move_to_copy<S: SqlStore>(
     store: &S,
     original: &OriginalOffsets,
     reset: &ResetRequest<'_>,
+    epochs: LeaderEpochs,
 ) -> Result<Vec<OffsetMove>, CommandError> {
     let copy = &*reset.topic.name;
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
@@ -43,8 +44,8 @@ pub(super) async fn move_to_copy<S: SqlStore>(
         clear_completeness(store, &mut transaction, &original.topic).await?;
     }
 
-    let moves =
-        reset_within(store, &mut transaction, reset, &ResetGuards::default(), RecordTimes::Keep).await?;
+    let guards = ResetGuards::default().with_epochs(epochs);
+    let moves = reset_within(store, &mut transaction, reset, &guards, RecordTimes::Keep).await?;
     store.finish(transaction).await?;
     Ok(moves)
 }

@@ -49,7 +49,7 @@ pub use self::events::record;
 pub(crate) use self::events::{EventQuery, write_event_with_rows};
 pub use self::migrate::{apply, interrupted_adoption, migration_text, pending, present, versions};
 pub use self::operator::{reset, resume, skip, take_over};
-pub use self::partition_state::{forward, let_go, note_epoch, note_state};
+pub use self::partition_state::{forward, let_go, note_epochs, note_state};
 pub use self::rows::{group_identities, rows, state_reason, stored_identities};
 pub(crate) use self::session::Session;
 pub use self::status::status;

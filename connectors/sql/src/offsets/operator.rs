@@ -12,7 +12,9 @@ use std::time::Duration;
 
 use oncesink_engine::internal::store::events::EventKind;
 use oncesink_engine::internal::store::halts::{HaltKind, STRAY_COMMIT, TOO_MANY_BAD_RECORDS};
-use oncesink_engine::internal::store::{ResetGuards, is_other_cluster, skipped_record, waits_at_record};
+use oncesink_engine::internal::store::{
+    EpochChange, LeaderEpochs, ResetGuards, is_other_cluster, skipped_record,
+};
 use oncesink_engine::position::after;
 use oncesink_engine::store::TopicIdentity;
 use oncesink_engine::store::operator_rules::{
@@ -52,14 +54,8 @@ pub async fn skip(
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let found = lock(store, &mut transaction, place).await?;
     let row = standing(found, store.group(), place)?;
-    let key = [store.group().into(), (&*place.topic).into(), place.partition.into()];
     let state_reason = state_reason(store, &mut transaction, place).await?;
     let moved = skipped_record(place, expect, &row, state_reason.as_deref())?;
-
-    if waits_at_record(&row, state_reason.as_deref()) {
-        // The stored leader epoch is that of the previous record, and may have ended with that record.
-        transaction.execute(&format!("UPDATE @offsets@ SET leader_epoch = NULL WHERE {ROW}"), &key).await?;
-    }
 
     write_moves(
         store,
@@ -174,9 +170,7 @@ pub(super) async fn reset_within<S: SqlStore>(
 
     let (stay, gone): (Vec<&OffsetMove>, Vec<&OffsetMove>) =
         moves.iter().partition(|moved| moved.new.is_some());
-    let targets: Vec<(i32, i64)> =
-        stay.iter().filter_map(|moved| Some((moved.place.partition, moved.new?))).collect();
-    move_rows(store, transaction, reset, &targets, times).await?;
+    move_rows(store, transaction, reset, &stay, &guards.epochs, times).await?;
 
     let gone: Vec<i32> = gone.iter().map(|moved| moved.place.partition).collect();
     for gone in gone.chunks(CHUNK) {
@@ -399,22 +393,29 @@ async fn update_row_identity<S: SqlStore>(
     transaction.execute(&statement, &values).await
 }
 
-/// Inserts or updates the rows of these partitions with their new offsets, and with the current cluster,
-/// topic id and target.
+/// Inserts or updates the rows of these partitions with their new offsets and leader epochs, and with the
+/// current cluster, topic id and target.
 async fn move_rows<S: SqlStore>(
     store: &S,
     transaction: &mut S::Transaction,
     reset: &ResetRequest<'_>,
-    targets: &[(i32, i64)],
+    moves: &[&OffsetMove],
+    epochs: &LeaderEpochs,
     times: RecordTimes,
 ) -> Result<(), Failure> {
-    insert_rows(store, transaction, reset.cluster_id, reset.topic, targets).await?;
+    let targets = Vec::from_iter(moves.iter().filter_map(|moved| Some((moved.place.partition, moved.new?))));
+    insert_rows(store, transaction, reset.cluster_id, reset.topic, &targets).await?;
 
     let timestamp = if times == RecordTimes::Keep { "record_timestamp" } else { "NULL" };
-    for targets in targets.chunks(CHUNK) {
-        let mut offsets = String::new();
-        for (partition, to) in targets {
+    for (targets, moves) in targets.chunks(CHUNK).zip(moves.chunks(CHUNK)) {
+        let (mut offsets, mut leader_epochs) = (String::new(), String::new());
+        for ((partition, to), moved) in targets.iter().zip(moves) {
             let _ = write!(offsets, " WHEN {partition} THEN {to}");
+            let _ = match epochs.change_for(moved) {
+                EpochChange::Keep => write!(leader_epochs, " WHEN {partition} THEN leader_epoch"),
+                EpochChange::Set(Some(epoch)) => write!(leader_epochs, " WHEN {partition} THEN {epoch}"),
+                EpochChange::Set(None) => write!(leader_epochs, " WHEN {partition} THEN NULL"),
+            };
         }
         let partitions: Vec<i32> = targets.iter().map(|(partition, _)| *partition).collect();
         end_own_pauses(store, transaction, &reset.topic.name, &partitions).await?;
@@ -427,7 +428,7 @@ async fn move_rows<S: SqlStore>(
                  cluster_id = $3,
                  topic_id = $4,
                  sink = $5,
-                 leader_epoch = NULL,
+                 leader_epoch = CASE partition_id{leader_epochs} ELSE leader_epoch END,
                  record_timestamp = {timestamp},
                  {WAITING_UNLESS_PAUSED}
              WHERE consumer_group = $1 AND topic = $2 AND partition_id IN ({})",

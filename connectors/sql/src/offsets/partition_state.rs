@@ -12,7 +12,8 @@ use oncesink_engine::store::{Fence, Row as Stored};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::write_moves;
-use super::{QueryParameter, SqlStore, SqlTransaction};
+use super::rows::list;
+use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
 
 /// The condition that selects a partition's row only if it still has the given fence.
 const FENCED_ROW: &str =
@@ -73,7 +74,7 @@ pub async fn note_state(
         "UPDATE @offsets@
          SET state_reason = $7,
              state_since = CASE WHEN state = $6 THEN state_since ELSE @now@ END,
-             leader_epoch = COALESCE($8, leader_epoch),
+             leader_epoch = CASE WHEN $8 > COALESCE(leader_epoch, -1) THEN $8 ELSE leader_epoch END,
              updated_at = CASE WHEN state = $6 AND state <> 'running' THEN updated_at ELSE @now@ END,
              state = $6
          WHERE {FENCED_ROW} AND COALESCE(state, '') <> 'paused'"
@@ -84,18 +85,37 @@ pub async fn note_state(
     store.finish(transaction).await
 }
 
-/// See [`oncesink_engine::store::Store::note_epoch`].
-pub async fn note_epoch(store: &impl SqlStore, seen: &Stored, leader_epoch: i32) -> Result<(), Failure> {
+/// See [`oncesink_engine::store::Store::note_epoch`]. One statement updates many rows of a topic. Under READ
+/// COMMITTED, it waits for no other rows, also on MySQL.
+pub async fn note_epochs(store: &impl SqlStore, epochs: &[(Stored, i32)]) -> Result<(), Failure> {
+    let mut sorted = Vec::from_iter(epochs);
+    sorted.sort_by(|(a, _), (b, _)| a.place.cmp(&b.place));
+
     let mut transaction = store.begin_write().await?;
-    let statement = format!(
-        "UPDATE @offsets@
-         SET leader_epoch = $7
-         WHERE {FENCED_ROW} AND last_offset = $6 AND leader_epoch IS NULL"
-    );
-    let values =
-        [&fenced_row_values(store, &seen.place, seen.fence)[..], &[seen.offset.into(), leader_epoch.into()]]
-            .concat();
-    transaction.execute(&statement, &values).await?;
+    let topics = sorted.chunk_by(|(a, _), (b, _)| a.place.topic == b.place.topic);
+    for rows in topics.flat_map(|rows| rows.chunks(CHUNK)) {
+        let by_partition = |value: &dyn Fn(usize, &Stored, i32) -> String| {
+            let cases = rows.iter().enumerate().map(|(nth, (seen, epoch))| {
+                format!("WHEN {} THEN {} ", seen.place.partition, value(nth, seen, *epoch))
+            });
+            format!("CASE partition_id {}END", String::from_iter(cases))
+        };
+        let statement = format!(
+            "UPDATE @offsets@
+             SET leader_epoch = {}
+             WHERE consumer_group = $1 AND topic = $2 AND partition_id IN ({}) AND leader_epoch IS NULL
+               AND last_offset = {} AND owner_epoch = {} AND owner_token = {}",
+            by_partition(&|_, _, epoch| epoch.to_string()),
+            list(&Vec::from_iter(rows.iter().map(|(seen, _)| seen.place.partition))),
+            by_partition(&|_, seen, _| seen.offset.to_string()),
+            by_partition(&|_, seen, _| seen.fence.epoch.to_string()),
+            by_partition(&|nth, _, _| format!("${}", nth + 3)),
+        );
+
+        let mut values = vec![store.group().into(), (&*rows[0].0.place.topic).into()];
+        values.extend(rows.iter().map(|(seen, _)| QueryParameter::from(seen.fence.token)));
+        transaction.execute(&statement, &values).await?;
+    }
     store.finish(transaction).await
 }
 

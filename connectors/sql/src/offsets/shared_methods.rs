@@ -73,7 +73,11 @@ macro_rules! with_shared_methods {
                     seen: &engine::store::Row,
                     leader_epoch: i32,
                 ) -> Result<(), engine::Failure> {
-                    $crate::offsets::note_epoch(self, seen, leader_epoch).await
+                    $crate::offsets::note_epochs(self, &[(seen.clone(), leader_epoch)]).await
+                }
+
+                async fn note_epochs(&self, epochs: &[(engine::store::Row, i32)]) -> Result<(), engine::Failure> {
+                    $crate::offsets::note_epochs(self, epochs).await
                 }
 
                 async fn note_complete(&self, marks: &[engine::store::Mark]) -> Result<(), engine::Failure> {

@@ -13,7 +13,7 @@ mod replaced_logs;
 mod tables;
 
 use oncesink_engine::internal::store::events::Event;
-use oncesink_engine::internal::store::{ResetGuard, ResetGuards};
+use oncesink_engine::internal::store::{LeaderEpochs, ResetGuard, ResetGuards};
 pub use oncesink_engine::internal::verify::TopicRangeReader;
 use oncesink_engine::position::Interval;
 use oncesink_engine::schemas::Schemas;
@@ -40,6 +40,8 @@ pub struct RowDeletion<'a> {
     pub schemas: &'a Schemas,
     /// The reader of the sink's topics.
     pub kafka: &'a TopicRangeReader,
+    /// The leader epochs to store with the new offsets.
+    pub epochs: &'a LeaderEpochs,
     /// Continues even if rows without a stored offset may be written a second time.
     pub write_again: bool,
     /// Only checks and counts the rows, without taking any locks.
@@ -98,7 +100,8 @@ pub async fn reset_and_delete<S: SqlStore>(
     (deletion.warn)(&[warnings.clone(), check.warnings()].concat());
 
     let staying = planned.iter().filter(|moved| moved.new == moved.old);
-    let guards = ResetGuards::from_iter(staying.map(|moved| (moved.place.partition, ResetGuard::NeverLower)));
+    let guards = ResetGuards::from_iter(staying.map(|moved| (moved.place.partition, ResetGuard::NeverLower)))
+        .with_epochs(deletion.epochs.clone());
 
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     transaction.forbid_hidden_rows().await?;

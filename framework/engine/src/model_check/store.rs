@@ -282,7 +282,7 @@ impl ModelStore {
         let row = self.rows[index(place)].as_mut();
         if let Some(row) = row.filter(|row| row.fence == fence && row.state != Some("paused")) {
             row.state = Some(state);
-            row.leader_epoch = leader_epoch.or(row.leader_epoch);
+            row.leader_epoch = leader_epoch.max(row.leader_epoch);
         }
     }
 

@@ -19,6 +19,7 @@ use std::sync::Arc;
 
 use oncesink::config::{Environment, KafkaSection, SinkSection};
 use oncesink::internal::config::read_kafka_section;
+use oncesink::internal::store::LeaderEpochs;
 use oncesink::internal::store::copies::start_command;
 use oncesink::store::operator_rules::{OffsetMove, ResetRequest, ResetTarget, StatusRow, reset_all};
 use serde_json::json;
@@ -28,7 +29,9 @@ use self::logs::{Cluster, TopicLog};
 use self::positions::Positions;
 use self::topics::{Pairing, TopicPair};
 use super::other_log::{self, StoredOffsets, refusal};
+use super::place::leader_epochs;
 use crate::arguments::ResetArgs;
+use crate::commands::shared::cluster::{ends, partitions};
 use crate::commands::shared::duplicates;
 use crate::commands::{
     CommandContext, OffsetMoveJson, moved_line, store_result, with_completed_steps, with_sink,
@@ -86,12 +89,12 @@ pub(super) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
     for pair in &pairs {
         plans.push(plan(&pairing, &method, pair).await?);
     }
-    let is_proven = plans.iter().all(|(positions, _)| positions.is_proven);
+    let is_proven = plans.iter().all(|(positions, ..)| positions.is_proven);
 
     let mut lines = Vec::new();
     let mut rows = Vec::new();
     let mut warnings = Vec::new();
-    for (pair, (positions, moves)) in pairs.iter().zip(plans) {
+    for (pair, (positions, moves, epochs)) in pairs.iter().zip(plans) {
         let original = &*pair.original.topic;
         if !reset.dry_run {
             let explanation = reset.reason.as_deref().unwrap_or_default();
@@ -99,7 +102,7 @@ pub(super) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
             let reason = format!("{explanation} (positions in a copy of {original}, {summary})");
             let to = ResetTarget::All { to: &positions.offsets, policy: sink.start };
             let request = ResetRequest { topic: &pair.copy, cluster_id: &cluster.id, to, reason: &reason };
-            store_result(sink, controls.move_to_copy(&pair.original, &request).await)
+            store_result(sink, controls.move_to_copy(&pair.original, &request, epochs).await)
                 .map_err(|failed| with_completed_steps(&lines, failed))?;
         }
 
@@ -173,7 +176,7 @@ async fn plan(
     pairing: &Pairing<'_>,
     method: &Method<'_>,
     pair: &TopicPair,
-) -> Result<(Positions, Vec<OffsetMove>), CliError> {
+) -> Result<(Positions, Vec<OffsetMove>, LeaderEpochs), CliError> {
     let Pairing { context, sink, cluster, stored, reset, .. } = *pairing;
     // The move would end this stop, and the sink would write those rows again.
     if let Some(row) = pair.rows.iter().find(|row| crate::commands::shared::pauses::has_stray_commit(row))
@@ -213,7 +216,10 @@ async fn plan(
         other_log::refuse_pending_letters(context, sink, &affected).await?;
         other_log::refuse_reused_offsets(context, sink, &moves, true).await?;
     }
-    Ok((positions, moves))
+
+    let places = partitions(&pair.copy.name, pair.partitions);
+    let epochs = leader_epochs(&places, &ends(&cluster.monitor, cluster.kafka, &places).await?);
+    Ok((positions, moves, epochs))
 }
 
 /// Refuses positions that precede the offsets which the sink has reached in the copy itself.

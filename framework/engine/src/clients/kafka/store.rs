@@ -31,7 +31,7 @@ use self::producers::ProducerPool;
 pub use self::producers::transactional_prefix;
 use self::repair::PendingRepairs;
 pub use self::sink::{TopicConfig, TopicSink};
-use self::stored::{GroupOffsets, HELD_MAX};
+use self::stored::{GroupOffsets, HELD_MAX, StoredOffset};
 pub use self::topics::{dead_letter_topic, target_topics};
 pub use self::tx::Tx;
 use super::last_timeout::LastTimeout;
@@ -288,7 +288,10 @@ impl Store for Kafka {
         to: i64,
         _: &str,
     ) -> Result<bool, Failure> {
-        self.amend(place, fence, Some(from), |stored| (stored.offset, stored.leader_epoch) = (to, None)).await
+        let forward = |_: &TopicPartition, stored: &mut StoredOffset| {
+            (stored.offset, stored.leader_epoch) = (to, None);
+        };
+        self.amend(&[(place, fence, Some(from))], forward).await
     }
 
     /// Does nothing. This store has no events table, and each event has already been logged.
@@ -304,11 +307,11 @@ impl Store for Kafka {
         reason: Option<&str>,
         leader_epoch: Option<i32>,
     ) -> Result<(), Failure> {
-        let noted = self.amend(place, fence, None, |stored| {
+        let note = |_: &TopicPartition, stored: &mut StoredOffset| {
             stored.set_state(StoredState::parse(state), reason);
-            stored.leader_epoch = leader_epoch.or(stored.leader_epoch);
-        });
-        noted.await.map(drop)
+            stored.leader_epoch = leader_epoch.max(stored.leader_epoch);
+        };
+        self.amend(&[(place, fence, None)], note).await.map(drop)
     }
 
     async fn state_reason(&self, place: &TopicPartition) -> Result<Option<String>, Failure> {
@@ -322,9 +325,17 @@ impl Store for Kafka {
     }
 
     async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
-        let noted = self.amend(&seen.place, seen.fence, Some(seen.offset), |stored| {
-            stored.leader_epoch.get_or_insert(leader_epoch);
-        });
-        noted.await.map(drop)
+        self.note_epochs(&[(seen.clone(), leader_epoch)]).await
+    }
+
+    async fn note_epochs(&self, epochs: &[(Row, i32)]) -> Result<(), Failure> {
+        let expected =
+            Vec::from_iter(epochs.iter().map(|(seen, _)| (&seen.place, seen.fence, Some(seen.offset))));
+        let by_place: HashMap<_, _> = epochs.iter().map(|(seen, epoch)| (&seen.place, *epoch)).collect();
+
+        let note = |place: &TopicPartition, stored: &mut StoredOffset| {
+            stored.leader_epoch = stored.leader_epoch.or(by_place.get(place).copied());
+        };
+        self.amend(&expected, note).await.map(drop)
     }
 }

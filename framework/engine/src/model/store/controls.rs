@@ -8,6 +8,7 @@ use async_trait::async_trait;
 
 use super::copies::OriginalOffsets;
 use super::events::EventKind;
+use super::leader_epochs::LeaderEpochs;
 use super::operator_rules::{CommandError, OffsetMove, ResetRequest};
 use super::pauses::{PauseScope, Pauses};
 use crate::model::error::Failure;
@@ -126,6 +127,7 @@ pub trait OperatorControls: DeadLetterRangeSource {
         &self,
         original: &OriginalOffsets,
         reset: &ResetRequest<'_>,
+        epochs: LeaderEpochs,
     ) -> Result<Vec<OffsetMove>, CommandError>;
 
     /// Resumes a partition, and has its bad records before the offset `until` saved as dead letters.

@@ -67,6 +67,7 @@ pub(crate) mod copies;
 #[doc(hidden)]
 pub(crate) mod events;
 pub(crate) mod halts;
+pub(crate) mod leader_epochs;
 pub(crate) mod membership;
 pub mod operator_rules;
 #[doc(hidden)]
@@ -335,9 +336,9 @@ pub trait Store: Send + Sync + 'static {
 
     /// Stores a partition's state and its reason for operators to read, if the row has this fence.
     ///
-    /// If the partition stopped at a bad record, `leader_epoch` is that record's epoch and is stored with the
-    /// offset. The offset then still has its epoch after an operator skips the record, so a truncation of the
-    /// log in the meantime is detected.
+    /// If the partition has stopped or waits at a record, `leader_epoch` is that record's epoch. It replaces
+    /// the stored epoch unless that is higher. The offset then still has its epoch after an operator skips the
+    /// record, so a truncation of the log in the meantime is detected.
     async fn note_state(
         &self,
         place: &TopicPartition,
@@ -372,11 +373,20 @@ pub trait Store: Send + Sync + 'static {
         Ok(Vec::new())
     }
 
-    /// Stores the leader epoch of an offset that has none, such as one after control records. The row is
-    /// updated only if it is still as in `seen`. Without this method, the sink cannot detect that a log was
-    /// truncated below such an offset and has since grown past it.
+    /// Stores the leader epoch of an offset that has none, such as a first offset or one that an operator has
+    /// set. The row is updated only if it is still as in `seen`. Without this method, a restarted sink cannot
+    /// detect that a log was truncated below such an offset and has since grown past it.
     async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
         let _ = (seen, leader_epoch);
+        Ok(())
+    }
+
+    /// Does the work of [`note_epoch`](Store::note_epoch) for many rows, which a store can update at once.
+    #[doc(hidden)]
+    async fn note_epochs(&self, epochs: &[(Row, i32)]) -> Result<(), Failure> {
+        for (seen, leader_epoch) in epochs {
+            self.note_epoch(seen, *leader_epoch).await?;
+        }
         Ok(())
     }
 

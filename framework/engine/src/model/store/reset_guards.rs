@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use super::leader_epochs::LeaderEpochs;
 use super::operator_rules::{CommandError, OffsetMove, StatusRow};
 
 /// What a reset does if a partition's stored offset is beyond the new one when it is locked.
@@ -26,6 +27,8 @@ pub struct ResetGuards {
     partition_count: Option<i32>,
     /// Whether the command may repeat the reset after a refusal, which must therefore have changed nothing.
     is_repeatable: bool,
+    /// The leader epochs that the command has seen. They keep the new offsets valid until a sink claims them.
+    pub epochs: LeaderEpochs,
 }
 
 impl FromIterator<(i32, ResetGuard)> for ResetGuards {
@@ -35,6 +38,12 @@ impl FromIterator<(i32, ResetGuard)> for ResetGuards {
 }
 
 impl ResetGuards {
+    /// Sets the leader epochs to store with the new offsets.
+    #[must_use]
+    pub fn with_epochs(self, epochs: LeaderEpochs) -> Self {
+        Self { epochs, ..self }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.by_partition.is_empty()
     }

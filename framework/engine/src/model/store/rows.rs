@@ -41,7 +41,7 @@ pub struct Row {
     pub fence: Fence,
     /// The stored offset.
     pub offset: i64,
-    /// The leader epoch of the stored offset. It can be `None` if no record directly precedes the offset.
+    /// The leader epoch of the stored offset. It is `None` if the brokers have not reported one yet.
     pub leader_epoch: Option<i32>,
 }
 

@@ -221,6 +221,10 @@ macro_rules! forward_store {
                 self.store.note_epoch(seen, leader_epoch).await
             }
 
+            async fn note_epochs(&self, epochs: &[(Row, i32)]) -> Result<(), Failure> {
+                self.store.note_epochs(epochs).await
+            }
+
             async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
                 self.store.note_complete(marks).await
             }

@@ -19,6 +19,7 @@ use crate::model::store::controls::{
 };
 use crate::model::store::copies::OriginalOffsets;
 use crate::model::store::events::EventKind;
+use crate::model::store::leader_epochs::LeaderEpochs;
 use crate::model::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
 use crate::model::store::pauses::{PAUSED, PauseScope, Pauses, RESUMED, stored_reason};
 use crate::model::store::reset_guards::ResetGuards;
@@ -137,8 +138,9 @@ impl OperatorControls for GroupEntries {
         &self,
         original: &OriginalOffsets,
         reset: &ResetRequest<'_>,
+        epochs: LeaderEpochs,
     ) -> Result<Vec<OffsetMove>, CommandError> {
-        self.reset_from(Some(original), reset, &ResetGuards::default()).await
+        self.reset_from(Some(original), reset, &ResetGuards::default().with_epochs(epochs)).await
     }
 
     async fn pauses(&self) -> Result<Pauses, Failure> {

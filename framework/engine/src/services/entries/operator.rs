@@ -13,6 +13,7 @@ use crate::model::store::controls::DEAD_LETTER_RANGE;
 use crate::model::store::copies::OriginalOffsets;
 use crate::model::store::events::EventKind;
 use crate::model::store::halts::HaltKind;
+use crate::model::store::leader_epochs::LeaderEpochs;
 use crate::model::store::operator_rules::{self, CommandError, OffsetMove, ResetRequest, ResetTarget};
 use crate::model::store::pauses::{PauseScope, RESUMED};
 use crate::model::store::reset_guards::ResetGuards;
@@ -32,10 +33,6 @@ impl GroupEntries {
             let (row, state_reason) = (entry.for_command(), entry.state_reason.as_deref());
             let moved = operator_rules::skipped_record(place, expect, &row, state_reason)?;
 
-            if operator_rules::waits_at_record(&row, state_reason) {
-                // The stored leader epoch is that of the previous record, and may have ended with it.
-                entry.leader_epoch = None;
-            }
             entry.offset = moved.new.unwrap_or(entry.offset);
             entry.raise_fence();
             entry.set_state(StoredState::Waiting, None);
@@ -125,7 +122,7 @@ impl GroupEntries {
                 change.put(keys::FORMAT.to_owned(), &FORMAT_VERSION)?;
             }
 
-            change.move_offsets(reset, &moves, original.is_some()).await?;
+            change.move_offsets(reset, &moves, &guards.epochs, original.is_some()).await?;
             change.add_events(EventKind::Reset.name(), reset.reason, &moves).await?;
             if change.commit().await? {
                 return Ok(moves);
@@ -249,12 +246,13 @@ impl Change {
         &mut self,
         reset: &ResetRequest<'_>,
         moves: &[OffsetMove],
+        epochs: &LeaderEpochs,
         keeps_times: bool,
     ) -> Result<(), Failure> {
         self.load_partitions(&Vec::from_iter(moves.iter().map(|moved| moved.place.clone()))).await?;
         let pauses = self.read_pauses().await?;
 
-        for OffsetMove { place, new, .. } in moves {
+        for moved @ OffsetMove { place, new, .. } in moves {
             let Some(to) = *new else {
                 self.delete(self.entries.keys.partition(place));
                 continue;
@@ -268,7 +266,7 @@ impl Change {
             }
 
             entry.offset = to;
-            entry.leader_epoch = None;
+            entry.leader_epoch = epochs.change_for(moved).applied_to(entry.leader_epoch);
             entry.record_timestamp = entry.record_timestamp.filter(|_| keeps_times);
             entry.dead_letter_until = None;
             let time = entry.next_time();

@@ -197,7 +197,7 @@ impl GroupEntries {
     pub(super) async fn edit_owned(
         &self,
         owned: &[(TopicPartition, Fence)],
-        edit: &(dyn Fn(&mut PartitionEntry) + Sync),
+        edit: &(dyn Fn(&TopicPartition, &mut PartitionEntry) + Sync),
     ) -> Result<(), Failure> {
         let places = Vec::from_iter(owned.iter().map(|(place, _)| place.clone()));
         let mut change = self.change();
@@ -205,7 +205,7 @@ impl GroupEntries {
             change.load_partitions(&places).await?;
             for (place, fence) in owned {
                 if let Some(mut entry) = change.partition(place)?.filter(|entry| entry.fence() == *fence) {
-                    edit(&mut entry);
+                    edit(place, &mut entry);
                     change.put_partition(place, &entry)?;
                 }
             }

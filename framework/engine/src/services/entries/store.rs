@@ -1,5 +1,6 @@
 //! The [`Store`] implementation for every [`EntryTarget`].
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -223,10 +224,10 @@ impl<T: EntryTarget> Store for EntryStore<T> {
         reason: Option<&str>,
         leader_epoch: Option<i32>,
     ) -> Result<(), Failure> {
-        let note = |entry: &mut PartitionEntry| {
+        let note = |_: &TopicPartition, entry: &mut PartitionEntry| {
             if !entry.has_state(StoredState::Paused) {
                 entry.set_state(StoredState::parse(state), reason);
-                entry.leader_epoch = leader_epoch.or(entry.leader_epoch);
+                entry.leader_epoch = leader_epoch.max(entry.leader_epoch);
             }
         };
         self.entries.edit_owned(&[(place.clone(), fence)], &note).await
@@ -254,12 +255,18 @@ impl<T: EntryTarget> Store for EntryStore<T> {
     }
 
     async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
-        let note = |entry: &mut PartitionEntry| {
-            if entry.offset == seen.offset {
-                entry.leader_epoch.get_or_insert(leader_epoch);
-            }
+        self.note_epochs(&[(seen.clone(), leader_epoch)]).await
+    }
+
+    async fn note_epochs(&self, epochs: &[(Row, i32)]) -> Result<(), Failure> {
+        let owned = Vec::from_iter(epochs.iter().map(|(seen, _)| (seen.place.clone(), seen.fence)));
+        let by_offset: HashMap<_, _> =
+            epochs.iter().map(|(seen, epoch)| ((&seen.place, seen.offset), *epoch)).collect();
+
+        let note = |place: &TopicPartition, entry: &mut PartitionEntry| {
+            entry.leader_epoch = entry.leader_epoch.or(by_offset.get(&(place, entry.offset)).copied());
         };
-        self.entries.edit_owned(&[(seen.place.clone(), seen.fence)], &note).await
+        self.entries.edit_owned(&owned, &note).await
     }
 
     async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
@@ -267,7 +274,7 @@ impl<T: EntryTarget> Store for EntryStore<T> {
     }
 
     async fn let_go(&self, held: &[(TopicPartition, Fence)], why: Option<&str>) -> Result<(), Failure> {
-        let end = |entry: &mut PartitionEntry| {
+        let end = |_: &TopicPartition, entry: &mut PartitionEntry| {
             if entry.has_state(StoredState::Running) || entry.has_state(StoredState::Blocked) {
                 let previous = entry.state_reason.take();
                 entry.set_state(StoredState::Ended, why.or(previous.as_deref()));

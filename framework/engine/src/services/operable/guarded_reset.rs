@@ -7,7 +7,10 @@
 //! would then move back twice. Its refusal is decided from offsets that are read just before the store locks
 //! them.
 
+use std::collections::HashMap;
+
 use super::OperableStore;
+use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
 use crate::model::store::operator_rules::{CommandError, OffsetMove, ResetRequest, ResetTarget, reset_all};
 use crate::model::store::reset_guards::ResetGuards;
@@ -33,7 +36,36 @@ impl<S: OperableStore> GuardedReset<'_, S> {
             guards.allow_any_offset();
         }
 
-        GuardedReset { guards: &guards, ..*self }.reset().await
+        let moves = GuardedReset { guards: &guards, ..*self }.reset().await?;
+
+        // The reset has taken effect, so this must not look like its failure.
+        if let Err(failure) = self.note_epochs(&moves).await {
+            tracing::warn!(
+                "the leader epochs of the new offsets are stored only at their next claim: {failure}"
+            );
+        }
+        Ok(moves)
+    }
+
+    /// Stores the leader epochs of the new offsets, which the store's own reset cannot know.
+    async fn note_epochs(&self, moves: &[OffsetMove]) -> Result<(), Failure> {
+        let by_offset: HashMap<_, _> = moves
+            .iter()
+            .filter_map(|moved| {
+                let epoch = self.guards.epochs.change_for(moved).applied_to(None)?;
+                Some(((moved.place.clone(), moved.new?), epoch))
+            })
+            .collect();
+        if by_offset.is_empty() {
+            return Ok(());
+        }
+
+        let places = Vec::from_iter(by_offset.keys().map(|(place, _)| place.clone()));
+        let epochs = self.store.rows(&places).await?.into_iter().filter_map(|row| {
+            let epoch = *by_offset.get(&(row.place.clone(), row.offset))?;
+            Some((row, epoch))
+        });
+        self.store.note_epochs(&Vec::from_iter(epochs)).await
     }
 
     async fn reset(&self) -> Result<Vec<OffsetMove>, CommandError> {

@@ -214,11 +214,19 @@ pub trait OperableStore: Store + Sized {
             return Err(CommandError::Refused(other_log(&topic.name)));
         }
 
+        // The offsets stay, and so do their leader epochs.
+        let mut guards = ResetGuards::default();
+        for row in self.rows(&Vec::from_iter(rows.iter().map(|row| row.place.clone()))).await? {
+            guards.epochs.insert(row.place.partition, row.leader_epoch, row.offset);
+        }
+
         let mut moves = Vec::new();
         for row in rows {
             let to =
                 ResetTarget::One { partition: row.place.partition, expect: Some(row.offset), to: row.offset };
-            moves.extend(self.reset(&ResetRequest { topic, cluster_id, to, reason }).await?);
+            moves.extend(
+                self.guarded_reset(group, &ResetRequest { topic, cluster_id, to, reason }, &guards).await?,
+            );
         }
 
         if moves.is_empty() {

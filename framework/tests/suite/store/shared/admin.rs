@@ -73,6 +73,39 @@ async fn skip_keeps_the_leader_epoch_of_the_skipped_record() {
     assert_eq!((claimed.offset, claimed.leader_epoch), (11, Some(7)));
 }
 
+/// The state of a waiting record is stored in the background, and a commit can overtake it.
+#[tokio::test]
+async fn a_late_state_does_not_lower_the_leader_epoch() {
+    let fixture = StoreFixture::registered("admin_late_epoch", 1).await;
+    let store = fixture.store();
+    let partitions = [TopicPartition::new("t", 0)];
+    let owner = fixture.claim(&store, 0).await;
+
+    for (noted, expected) in [(Some(7), 7), (Some(6), 7), (None, 7), (Some(8), 8)] {
+        store.note_state(&partitions[0], owner.fence, "blocked", Some("waiting"), noted).await.unwrap();
+        assert_eq!(store.rows(&partitions).await.unwrap()[0].leader_epoch, Some(expected), "{noted:?}");
+    }
+}
+
+#[tokio::test]
+async fn leader_epochs_of_many_rows_are_added_at_once() {
+    let fixture = StoreFixture::registered("admin_epochs", 3).await;
+    let store = fixture.store();
+    let partitions = [0, 1, 2].map(|partition| TopicPartition::new("t", partition));
+    for partition in 0..3 {
+        fixture.claim(&store, partition).await;
+    }
+
+    let mut seen = store.rows(&partitions).await.unwrap();
+    seen.sort_by_key(|row| row.place.partition);
+    seen[1].fence.token = seen[0].fence.token;
+    store.note_epochs(&Vec::from_iter(seen.into_iter().rev().zip([6, 5, 4]))).await.unwrap();
+
+    let mut rows = store.rows(&partitions).await.unwrap();
+    rows.sort_by_key(|row| row.place.partition);
+    assert_eq!(Vec::from_iter(rows.iter().map(|row| row.leader_epoch)), [Some(4), None, Some(6)]);
+}
+
 #[tokio::test]
 async fn leader_epoch_is_added_only_to_an_unchanged_row_without_one() {
     let fixture = StoreFixture::registered("admin_epoch", 1).await;

@@ -147,25 +147,32 @@ impl Kafka {
         }
     }
 
-    /// Changes a stored offset if it still has this fence and, if given, the offset `at`. Returns whether it
-    /// was changed.
+    /// Changes those stored offsets that still have the expected fence and, if given, the expected offset.
+    /// Returns whether any was changed.
     pub(super) async fn amend(
         &self,
-        place: &TopicPartition,
-        fence: Fence,
-        at: Option<i64>,
-        change: impl FnOnce(&mut StoredOffset),
+        expected: &[(&TopicPartition, Fence, Option<i64>)],
+        change: impl Fn(&TopicPartition, &mut StoredOffset),
     ) -> Result<bool, Failure> {
-        let _locks = self.lock_recovered(slice::from_ref(place)).await?;
-        let membership = self.0.seat.now().filter(|membership| membership.places.contains(place));
+        let places = Vec::from_iter(expected.iter().map(|(place, ..)| (*place).clone()));
+        let _locks = self.lock_recovered(&places).await?;
+        let membership = self.0.seat.now();
+        let membership = membership.filter(|ours| places.iter().all(|place| ours.places.contains(place)));
         let membership = membership.ok_or_else(failures::no_member)?;
-        let old = self.0.offsets.decided(slice::from_ref(place)).await?.ok_or_else(failures::held)?;
-        let mut new = old.clone();
-        match new.get_mut(place) {
-            Some(stored) if stored.fence() == fence && at.is_none_or(|at| at == stored.offset) => {
-                change(stored)
+
+        let old = self.0.offsets.decided(&places).await?.ok_or_else(failures::held)?;
+        let mut new = StoredOffsets::new();
+        for &(place, fence, at) in expected {
+            let is_expected =
+                |stored: &&StoredOffset| stored.fence() == fence && at.is_none_or(|at| at == stored.offset);
+            if let Some(mut stored) = old.get(place).filter(is_expected).cloned() {
+                change(place, &mut stored);
+                new.insert(place.clone(), stored);
             }
-            _ => return Ok(false),
+        }
+
+        if new.is_empty() {
+            return Ok(false);
         }
         self.write(OffsetChange { membership, old, new }).await.map(|()| true)
     }

@@ -153,7 +153,8 @@ impl Kafka {
 
         for moved in &moves {
             let stored = found.entry(moved.place.clone()).or_default();
-            (stored.partitions, stored.leader_epoch, stored.record_timestamp) = (count, None, None);
+            (stored.partitions, stored.record_timestamp) = (count, None);
+            stored.leader_epoch = guards.epochs.change_for(moved).applied_to(stored.leader_epoch);
             stored.set_identity(reset.cluster_id, reset.topic);
         }
         self.carry_out(found, &moves, Some(reset.reason)).await.map(|()| moves)

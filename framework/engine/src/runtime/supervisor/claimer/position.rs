@@ -1,8 +1,12 @@
 //! Checks that the position in a claimed row can be read from. It is compared with the start and end of the
 //! log, and with the consumer group's offsets if those are mirrored.
+//!
+//! Invariant: if the brokers report leader epochs, a position above 0 is handed out only with an epoch, and
+//! only after that has been stored.
 
 use super::*;
 use crate::clients::kafka::PartitionBounds;
+use crate::model::store::Row;
 use crate::util::partition_log::log_partition;
 
 /// A warning is logged once a partition has waited this long for its start and end offsets.
@@ -86,8 +90,8 @@ impl<S: Store> Claimer<S> {
     }
 
     /// Calls `hand_out` with the start and end offsets of each partition as they become known, and retries
-    /// until all are. A partition without a leader does not hold back the others. Claims that are no longer
-    /// current are dropped.
+    /// until all are. A row that lacks a leader epoch gets one first. A partition without a leader does not
+    /// hold back the others. Claims that are no longer current are dropped.
     async fn with_ends(
         &self,
         mut claimed: Vec<ClaimedRow>,
@@ -105,9 +109,10 @@ impl<S: Store> Claimer<S> {
                 claimed.iter().map(|ClaimedRow { want, .. }| want.place.clone()).collect();
             match self.monitor.ends(&places).await {
                 Ok(answers) => {
+                    let mut answered = Vec::new();
                     for (row, answer) in std::mem::take(&mut claimed).into_iter().zip(answers) {
                         match answer {
-                            Ok(ends) => hand_out(row, ends),
+                            Ok(ends) => answered.push((row, ends)),
                             Err(reason) => {
                                 if began.elapsed() >= SILENT_AFTER {
                                     let reason = format!(
@@ -122,6 +127,17 @@ impl<S: Store> Claimer<S> {
                                 claimed.push(row);
                             }
                         }
+                    }
+
+                    // The rows that need no epoch do not wait for the database.
+                    let lacking = answered
+                        .extract_if(.., |(claimed, ends)| missing_epoch(&claimed.row, ends).is_some());
+                    let mut lacking = Vec::from_iter(lacking);
+                    answered.into_iter().for_each(|(row, ends)| hand_out(row, ends));
+                    if self.store_epochs(&mut lacking).await {
+                        lacking.into_iter().for_each(|(row, ends)| hand_out(row, ends));
+                    } else {
+                        claimed.extend(lacking.into_iter().map(|(row, _)| row));
                     }
                 }
                 // Unreachable brokers are logged once for the whole sink, so nothing is logged here.
@@ -143,16 +159,39 @@ impl<S: Store> Claimer<S> {
         }
     }
 
+    /// Gives these rows the epochs of their current leaders, in the store and in memory. Returns whether that
+    /// has succeeded.
+    async fn store_epochs(&self, lacking: &mut [(ClaimedRow, PartitionBounds)]) -> bool {
+        let epochs = Vec::from_iter(lacking.iter().filter_map(|(ClaimedRow { want, row, .. }, ends)| {
+            let seen =
+                Row { place: want.place.clone(), fence: row.fence, offset: row.offset, leader_epoch: None };
+            Some((seen, missing_epoch(row, ends)?))
+        }));
+        if epochs.is_empty() {
+            return true;
+        }
+
+        if let Err(failure) =
+            self.serialized_query("storing the leader epochs", self.store.note_epochs(&epochs)).await
+        {
+            let reason = format!("claim: {failure}");
+            if self.report_stall(epochs.iter().map(|(seen, _)| &seen.place), &stall_kind(&failure), &reason) {
+                tracing::warn!("{reason}; trying again");
+            }
+            return false;
+        }
+
+        lacking.iter_mut().for_each(|(claimed, ends)| claimed.row.leader_epoch = ends.leader_epoch);
+        true
+    }
+
     /// Checks an invalid position a second time, and then continues or stops the partition.
     async fn confirm(self: Arc<Self>, want: Wanted, claim: ClaimNumber, row: Claimed) {
         tokio::time::sleep(CONFIRM_AFTER).await;
 
         let mut found = None;
-        self.with_ends(vec![ClaimedRow { want: want.clone(), claim, row: row.clone() }], |_, ends| {
-            found = Some(ends)
-        })
-        .await;
-        let Some(ends) = found else { return };
+        self.with_ends(vec![ClaimedRow { want, claim, row }], |row, ends| found = Some((row, ends))).await;
+        let Some((ClaimedRow { want, claim, row }, ends)) = found else { return };
 
         let place = want.place.clone();
         let validity = PositionValidity::new(row.offset, &ends);
@@ -217,11 +256,13 @@ impl<S: Store> Claimer<S> {
         match self.with_timeout("advancing the stored offset", forward).await {
             Ok(true) => {
                 log_partition!(warn, place, "{place}: {reason}");
-                self.send_result(ClaimResult::claimed(
-                    want,
-                    claim,
-                    Claimed { offset, leader_epoch: None, ..row },
-                ));
+
+                // The new offset needs its own leader epoch.
+                let moved = ClaimedRow { want, claim, row: Claimed { offset, leader_epoch: None, ..row } };
+                self.with_ends(vec![moved], |ClaimedRow { want, claim, row }, _| {
+                    self.send_result(ClaimResult::claimed(want, claim, row))
+                })
+                .await;
             }
             // Somebody else changed the row, or an earlier attempt succeeded and its reply was lost. A new
             // claim finds out which.
@@ -260,6 +301,13 @@ impl PositionValidity {
             Self::Readable
         }
     }
+}
+
+/// Returns the leader epoch to store in a row that has none, such as a new or an adopted one. The epoch of the
+/// current leader is valid if its log reaches the offset. Offset 0 needs none, because nothing precedes it.
+fn missing_epoch(row: &Claimed, ends: &PartitionBounds) -> Option<i32> {
+    ends.leader_epoch
+        .filter(|_| row.leader_epoch.is_none() && (1..=ends.high_watermark).contains(&row.offset))
 }
 
 /// Returns whether a position beyond the end of the log can be left to the leader epoch check. That needs a
