@@ -55,8 +55,8 @@ pub(crate) struct RecordEntry {
 /// The leader epoch and timestamp at the end of a slice. They are stored together with the offset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct SliceEnd {
-    /// The leader epoch of the last record. It is `None` if an end-of-partition event or an operator moved
-    /// the offset. In that case it is stored as NULL and is not checked.
+    /// The leader epoch of the last record, or a later one if offsets without records follow it. It is `None`
+    /// if the brokers report no epochs. In that case it is stored as NULL and is not checked.
     pub leader_epoch: Option<i32>,
     /// The timestamp of the last record, in milliseconds since the Unix epoch.
     pub timestamp: Option<i64>,
@@ -220,9 +220,14 @@ impl SliceBuilder {
     /// Advances to `offset` without a record. This happens at the end of a partition, after control records
     /// or a compacted tail. The leader epoch is cleared, because no record has one for the new end.
     pub fn pass_to(&mut self, offset: i64) {
+        self.pass_to_epoch(offset, None);
+    }
+
+    /// Like [`Self::pass_to`], for an offset whose leader epoch is known.
+    pub(crate) fn pass_to_epoch(&mut self, offset: i64, leader_epoch: Option<i32>) {
         if offset > self.slice.interval.to {
             self.slice.interval.to = offset;
-            self.slice.end.leader_epoch = None;
+            self.slice.end.leader_epoch = leader_epoch;
         }
     }
 

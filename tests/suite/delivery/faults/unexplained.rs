@@ -1,7 +1,7 @@
 //! Tests database errors that do not say whether the server, the batch size or a record is at fault.
 
 use oncesink_test_support::eventually_within;
-use oncesink_test_support::kafka::Record;
+use oncesink_test_support::kafka::{Network, Record};
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::{Line, Process};
 
@@ -229,6 +229,24 @@ async fn lone_failing_record_waits_for_another_record() {
     pipeline.produce(1).await;
     pipeline.wait_for_rows(1).await;
     assert_eq!(dead_letters(&pipeline).await, ["0 server_data"]);
+}
+
+/// No record precedes the skipped one, so the epoch can only be its own.
+#[tokio::test(flavor = "multi_thread")]
+async fn skip_of_a_waiting_record_keeps_its_leader_epoch_and_needs_no_kafka() {
+    let mut pipeline = failing_pipeline::<Schema>("skip_waiting", "dead-letter", "(0)").await;
+    pipeline.produce(1).await;
+    let process = pipeline.run();
+    wait_for_state(&pipeline, "blocked", 0).await;
+    process.kill9();
+
+    let network = Network::in_front_of(pipeline.kafka.bootstrap());
+    network.silence("oncesink");
+    pipeline.brokers = network.bootstrap();
+    pipeline.cli("skip @/0 --expect 0 --reason test").await.assert_success();
+
+    let row = "SELECT concat(last_offset, ' ', leader_epoch) FROM kafka_offsets";
+    assert_eq!(pipeline.schema.texts(row).await, ["1 0"]);
 }
 
 /// Each character of a script says whether one transaction fails (`F`) or succeeds (`.`), whatever its record

@@ -6,6 +6,7 @@ mod expired;
 mod gaps;
 mod into_rows;
 mod large_fetches;
+mod leader_epochs;
 mod leaderless;
 mod missing_markers;
 mod missing_topic_ids;

@@ -48,23 +48,12 @@ async fn topic_recreated_while_running_stops_until_reset() {
     assert!(halted.contains("created again") || halted.contains("topic id differs"), "{halted}");
     assert!(started.elapsed() < Duration::from_secs(30), "noticed after {:?}", started.elapsed());
 
-    // Nothing more is written for this topic, while the other topic continues.
-    let stored_offset: i64 = offset_column(&pipeline, &pipeline.topic, 0, "last_offset")
-        .await
-        .expect("a row")
-        .parse()
-        .expect("a number");
+    // Nothing of the new topic is written, while the other topic continues.
     pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 1200..1300)).await;
     pipeline.kafka.produce(&other, numbered_records(0, 0..100)).await;
     wait_for_rows(&pipeline, &other, 100).await;
-    assert_eq!(
-        offset_column(&pipeline, &pipeline.topic, 0, "last_offset").await,
-        Some(stored_offset.to_string())
-    );
-    // Until it noticed, the sink may have read the new topic from offset 100 up to the stored offset. It must
-    // have written exactly those records, and none with a lower offset.
-    let written: Vec<i64> = (0..100).chain(1100..1000 + stored_offset).collect();
-    assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, written);
+    assert_eq!(pipeline.stored_offset(0).await, 100);
+    assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, Vec::from_iter(0..100));
 
     assert!(!process.text().contains("--to OFFSET"), "{}", process.text());
 
@@ -72,6 +61,42 @@ async fn topic_recreated_while_running_stops_until_reset() {
     let distinct = format!("SELECT count(DISTINCT seq) FROM \"{}\" WHERE seq >= 1000", pipeline.topic);
     eventually_within(TIMEOUT, || pipeline.schema.value::<i64>(&distinct), |count| *count == 300).await;
     wait_for_offset(&pipeline, &pipeline.topic, 0, 300).await;
+    shut_down(process).await;
+}
+
+/// The consumer reads the new topic before the periodic check can notice it. The sink then depends on one
+/// line of librdkafka's log, whose text this test pins.
+#[tokio::test(flavor = "multi_thread")]
+async fn no_record_of_a_recreated_topic_is_written_before_the_periodic_check() {
+    let mut pipeline = TestPipeline::new("recreated_unseen", 1).await;
+    let network = Network::in_front_of(pipeline.kafka.bootstrap());
+    pipeline.brokers = network.bootstrap();
+    pipeline.kafka_lines =
+        format!("socket.timeout.ms = {0}\nsession.timeout.ms = {0}\n", TIMEOUT.as_millis());
+    pipeline.produce(100).await;
+    let process = pipeline.command(&["run"]).env("RUST_LOG", "debug").start();
+    pipeline.wait_for_all_rows().await;
+
+    // Only the client of the periodic checks polls the end offsets, and its other requests wait behind this
+    // one. The frozen consumer does not see that the topic is missing, so it starts no rebalance.
+    let held = network.hold("oncesink", ApiKey::ListOffsets);
+    held.wait_until_caught().await;
+    process.freeze();
+    recreate_topic(&pipeline, 1000..1300).await;
+    process.thaw();
+
+    let has_read_new_topic =
+        async || process.text().contains("the id of its topic has changed") || pipeline.count().await > 100;
+    eventually_within(TIMEOUT, has_read_new_topic, |has_read| *has_read).await;
+    held.release();
+    wait_for_log(&process, &["created again", "oncesink reset"]).await;
+    assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, Vec::from_iter(0..100));
+    assert!(!process.text().contains("changed id from"), "librdkafka's lines must stay hidden");
+
+    run_command(&pipeline, &["reset", &pipeline.topic, "--reason", "the topic was recreated"]).await;
+    wait_for_offset(&pipeline, &pipeline.topic, 0, 300).await;
+    let expected = Vec::from_iter((0..100).chain(1000..1300));
+    assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, expected);
     shut_down(process).await;
 }
 

@@ -7,8 +7,8 @@ use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Record};
 use oncesink_test_support::{Servers, eventually_within};
 
 use super::{
-    numbered_records, offset_column, run_command, sequence_numbers, shut_down, wait_for_log, wait_for_offset,
-    wait_for_rows, wait_for_stop,
+    metric, numbered_records, offset_column, run_command, sequence_numbers, shut_down, wait_for_log,
+    wait_for_offset, wait_for_rows, wait_for_stop,
 };
 use crate::harness::{TIMEOUT, TestDatabase, TestPipeline};
 
@@ -151,8 +151,7 @@ async fn truncation_is_detected_at_startup_regardless_of_log_length() {
     assert_eq!(code, 4, "a truncated partition must not count as having reached its end: {lines:#?}");
 }
 
-/// Aborted records and transaction markers give the sink no leader epoch. It must request one from the
-/// broker, both before it exits and while it runs.
+/// The sink is killed as soon as it has stored the offset after a marker.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn truncation_is_detected_when_stored_offset_follows_transaction_marker() {
@@ -164,18 +163,10 @@ async fn truncation_is_detected_when_stored_offset_follows_transaction_marker() 
     };
     produce_aborted(&pipeline, 1).await;
 
-    let has_epoch = async |pipeline: &TestPipeline| {
-        offset_column(pipeline, &pipeline.topic, 0, "leader_epoch").await.is_some()
-    };
     let read = async |pipeline: &TestPipeline| {
-        produce_aborted(pipeline, 0).await;
-        pipeline.run_until_end().await;
-        assert_eq!(pipeline.stored_offset(0).await, 102);
-        assert!(has_epoch(pipeline).await, "the sink must store a leader epoch before it exits");
         let process = pipeline.run();
         produce_aborted(pipeline, 0).await;
-        wait_for_offset(pipeline, &pipeline.topic, 0, 104).await;
-        eventually_within(TIMEOUT, || has_epoch(pipeline), |has| *has).await;
+        wait_for_offset(pipeline, &pipeline.topic, 0, 102).await;
         process.kill9();
     };
 
@@ -184,8 +175,50 @@ async fn truncation_is_detected_when_stored_offset_follows_transaction_marker() 
 
     let process = pipeline.run();
     let reason = wait_for_stop(&pipeline, &pipeline.topic, 0).await;
-    assert!(reason.contains("the log was truncated") && reason.contains("offsets 60 to 103"), "{reason}");
+    assert!(reason.contains("the log was truncated") && reason.contains("offsets 60 to 101"), "{reason}");
     assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, (0..100).collect::<Vec<i64>>());
+    shut_down(process).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn truncation_is_detected_after_a_reset_of_a_stopped_sink() {
+    let cluster = start_cluster().await;
+    let mut pipeline = pipeline_with_offset_columns(&cluster).await;
+    let read_and_reset = async |pipeline: &TestPipeline| {
+        pipeline.run_until_end().await;
+        pipeline.cli("reset @/0 --to 100 --reason test").await.assert_success();
+    };
+    truncate_by_election(&cluster, &mut pipeline, read_and_reset).await;
+    pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 1000..1100)).await;
+
+    let process = pipeline.run();
+    assert_only_truncated_partition_stopped(&mut pipeline).await;
+    shut_down(process).await;
+}
+
+/// The frozen sink stays in its group, so it continues with the position that its client has.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn truncation_is_detected_after_a_reset_of_a_running_sink() {
+    let cluster = start_cluster().await;
+    let mut pipeline = pipeline_with_offset_columns(&cluster).await;
+    pipeline.kafka_lines = format!("session.timeout.ms = {}\n", TIMEOUT.as_millis());
+    let process = pipeline.run();
+    let reset_and_freeze = async |pipeline: &TestPipeline| {
+        wait_for_rows(pipeline, &pipeline.topic, 140).await;
+        pipeline.cli("reset @/0 --to 100 --reason test").await.assert_success();
+        let state = || offset_column(pipeline, &pipeline.topic, 0, "state");
+        eventually_within(TIMEOUT, state, |state| state.as_deref() == Some("running")).await;
+        let running = || metric(&process, &["oncesink_partition_state{", "state=\"running\""]);
+        eventually_within(TIMEOUT, running, |running| *running == Some(3.0)).await;
+        process.freeze();
+    };
+    truncate_by_election(&cluster, &mut pipeline, reset_and_freeze).await;
+    pipeline.kafka.produce(&pipeline.topic, numbered_records(0, 1000..1100)).await;
+
+    process.thaw();
+    assert_only_truncated_partition_stopped(&mut pipeline).await;
     shut_down(process).await;
 }
 

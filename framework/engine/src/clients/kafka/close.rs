@@ -94,9 +94,8 @@ impl ConsumerThread {
     fn leave(self, deadline: Instant) -> bool {
         self.client.context().begin_closing();
         self.answer_everything();
-        let Self { mut client, consumer_queue, writer_queues, .. } = self;
-        drop(consumer_queue);
-        drop(writer_queues);
+        let Self { mut client, consumer_queue, topic_ids, writer_queues, .. } = self;
+        drop((consumer_queue, topic_ids, writer_queues));
         while Instant::now() < deadline {
             match Arc::try_unwrap(client) {
                 Ok(client) => {

@@ -45,6 +45,7 @@ use super::mirror::{self, MirrorCommitter, MirroredOffsets};
 use super::monitor::locked;
 use super::settings::ConsumerSettings;
 use super::skips::SkipDetector;
+use super::topic_ids::{self, ConsumerTopicIds};
 use super::writer_queue::WriterQueue;
 use super::{ErrorCode, OversizedResponse, assignment};
 use crate::model::record::TopicPartition;
@@ -201,8 +202,10 @@ pub(crate) fn start_with_membership_and_mirror(
     shared_membership: Option<SharedGroupMembership>,
     mirror: Option<MirroredOffsets>,
 ) -> Result<(ConsumerHandle, Vec<WriterQueueReader>), ClientError> {
-    let client = login::create(&settings.client_config(), CallbackContext::default())
-        .map_err(|error| ClientError::new(&error))?;
+    let mut config = settings.client_config();
+    let context = CallbackContext::new(config.log_level);
+    let users_debug_contexts = topic_ids::enable_logging(&mut config);
+    let client = login::create(&config, context).map_err(|error| ClientError::new(&error))?;
     let tokens = client.tokens.clone();
     // Dropping a client can block for ever, so only `ConsumerThread::close` does it, within a deadline.
     let client: SharedClient = Arc::new(std::mem::ManuallyDrop::new(client));
@@ -211,12 +214,16 @@ pub(crate) fn start_with_membership_and_mirror(
     let wake = Arc::new(WakePipe::new().map_err(|error| ClientError::new(&error))?);
     let consumer_queue = ConsumerQueue::of(&client, Arc::clone(&wake))
         .ok_or_else(|| ClientError("the consumer has no queue".into()))?;
+    let topic_ids = ConsumerTopicIds::of(&client, Arc::clone(&wake), users_debug_contexts)
+        .map(Arc::new)
+        .ok_or_else(|| ClientError("the consumer has no queue for its log".into()))?;
     let writer_queues = create_writer_queues(&client, &wake, writers)?;
     let fetch_size = create_fetch_size(settings, writers, &client);
     let readers = writer_queues
         .iter()
         .map(|queue| {
-            WriterQueueReader::new(Arc::clone(queue), QueueMeter::new(&fetch_size), Arc::clone(&wake))
+            let meter = QueueMeter::new(&fetch_size);
+            WriterQueueReader::new(Arc::clone(queue), meter, Arc::clone(&topic_ids), Arc::clone(&wake))
         })
         .collect();
 
@@ -230,6 +237,7 @@ pub(crate) fn start_with_membership_and_mirror(
     let consumer_thread = ConsumerThread {
         client,
         consumer_queue,
+        topic_ids,
         writer_queues,
         fetch_size: Arc::clone(&fetch_size),
         wake: Arc::clone(&wake),
@@ -292,6 +300,8 @@ pub(super) struct ConsumerThread {
     pub(super) client: SharedClient,
     /// Receives rebalances, errors and the replies to commits.
     pub(super) consumer_queue: ConsumerQueue,
+    /// Receives the client's log.
+    pub(super) topic_ids: Arc<ConsumerTopicIds>,
     /// Each of these receives the records for one writer.
     pub(super) writer_queues: Vec<Arc<WriterQueue>>,
     pub(super) wake: Arc<WakePipe>,
@@ -451,6 +461,9 @@ impl ConsumerThread {
         self.wake.wait(time_left.unwrap_or(SLEEP_MAX).min(SLEEP_MAX));
         self.wake.clear();
         self.heartbeat.tick();
+
+        // The writers read the log only when they close a batch.
+        drop(self.topic_ids.read());
     }
 
     /// Handles the events in the consumer's queue until it is empty.

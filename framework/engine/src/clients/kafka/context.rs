@@ -43,8 +43,11 @@ pub(super) enum CallbackEvent {
 }
 
 /// The consumer's librdkafka context. It queues the events of the callbacks in order.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct CallbackContext {
+    /// The least severe level that is logged. The client's own level is lower, because it must log its
+    /// [topic ids](super::topic_ids).
+    log_level: RDKafkaLogLevel,
     notes: Mutex<VecDeque<CallbackEvent>>,
     warned: RecentWarnings,
     is_closing: AtomicBool,
@@ -52,6 +55,16 @@ pub(super) struct CallbackContext {
 }
 
 impl CallbackContext {
+    pub(super) fn new(log_level: RDKafkaLogLevel) -> Self {
+        Self {
+            log_level,
+            notes: Mutex::default(),
+            warned: RecentWarnings::default(),
+            is_closing: AtomicBool::default(),
+            skips: Arc::default(),
+        }
+    }
+
     fn notes(&self) -> MutexGuard<'_, VecDeque<CallbackEvent>> {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -73,6 +86,10 @@ impl CallbackContext {
 
 impl ClientContext for CallbackContext {
     fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
+        if level as i32 > self.log_level as i32 {
+            return;
+        }
+
         // The monitor's client has the same configuration, and already logs the warnings about it.
         let is_warning = (level as i32) <= RDKafkaLogLevel::Warning as i32;
         let repeated = facility == "CONFWARN" || (is_warning && !self.warned.is_due(plain(message)));

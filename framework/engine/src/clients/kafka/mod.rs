@@ -35,6 +35,8 @@ pub(crate) mod ffi;
 pub(crate) mod refusal;
 mod skips;
 mod statistics;
+mod topic_ids;
+pub(crate) use topic_ids::{ConsumerTopicIds, ExpectedTopicId};
 mod turns;
 pub(crate) mod watchdog;
 pub(crate) mod writer_queue;

@@ -13,7 +13,7 @@ use crate::clients::diagnose::listener_probe;
 /// Feeds log lines about connections to the diagnosis. Returns the line that is kept, and the explanation if
 /// it shows that a broker certainly rejects us.
 pub fn connection(lines: &[&str]) -> Option<(String, Option<String>)> {
-    let (context, last) = (CallbackContext::default(), LastConnectionError::default());
+    let (context, last) = (CallbackContext::new(RDKafkaLogLevel::Debug), LastConnectionError::default());
     for line in lines {
         context.log(RDKafkaLogLevel::Warning, "FAIL", line);
         last.note(line);

@@ -96,13 +96,15 @@ impl Part {
         if self.interval.to == self.slice.interval.to {
             return self.slice.end;
         }
-        match self.entries().last() {
-            Some(entry) if after(entry.offset) == self.interval.to => {
-                SliceEnd { leader_epoch: entry.leader_epoch, timestamp: entry.timestamp }
-            }
-            Some(entry) => SliceEnd { leader_epoch: None, timestamp: entry.timestamp },
-            None => SliceEnd::default(),
-        }
+
+        // After a gap, the epoch of the last record may have ended. A later epoch is valid for any offset.
+        let last = self.entries().last();
+        let at_end = last.filter(|entry| after(entry.offset) == self.interval.to);
+        let leader_epoch = match at_end.or(self.slice.entries.get(self.last)) {
+            Some(entry) => entry.leader_epoch,
+            None => self.slice.end.leader_epoch,
+        };
+        SliceEnd { leader_epoch, timestamp: last.and_then(|entry| entry.timestamp) }
     }
 
     /// Iterates over the records to write, in offset order.
@@ -403,6 +405,21 @@ mod tests {
             assert!(aside(&right).iter().all(|bad| *bad >= offset));
         }
         assert!(whole.before(9).is_none());
+    }
+
+    #[test]
+    fn a_part_that_ends_in_a_gap_takes_a_later_leader_epoch() {
+        let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
+        for (offset, epoch) in [(2, 1), (3, 2), (6, 4)] {
+            slice.push(offset, None, Some(epoch), None, Some(b"v"), []);
+        }
+        slice.pass_to_epoch(9, Some(5));
+        let whole = Part::whole(Arc::new(slice.build()));
+
+        let before = |offset| whole.before(offset).unwrap().0.end().leader_epoch;
+        assert_eq!([2, 3, 6].map(before), [Some(1), Some(1), Some(4)]);
+        assert_eq!(whole.only(6).unwrap().end().leader_epoch, Some(4));
+        assert_eq!(whole.end().leader_epoch, Some(5));
     }
 
     /// Splits a part as far as possible, and checks that every piece is smaller than its parent.

@@ -17,11 +17,13 @@
 
 mod attempts;
 mod counting;
+mod ends;
 mod outcome;
 mod records;
 mod sizing;
 mod suspect;
 mod thread;
+mod topic_check;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -29,12 +31,13 @@ use std::time::{Duration, Instant};
 
 use tokio::io::unix::AsyncFd;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
-use tokio::task::{JoinError, JoinHandle};
+use tokio::task::{JoinError, JoinHandle, JoinSet};
 use uuid::Uuid;
 
+use self::ends::EndLookup;
 use self::thread::SharedInstant;
 pub(crate) use self::thread::{WriterHandle, start};
-use crate::clients::kafka::{ClaimNumber, WriterQueueReader};
+use crate::clients::kafka::{ClaimNumber, ConsumerTopicIds, ExpectedTopicId, Monitor, WriterQueueReader};
 use crate::clients::schemas::{AwaitedSchemas, POLL_EVERY, Schemas};
 use crate::model::accounting::TopicCounts;
 use crate::model::batch::{Batch, Part};
@@ -76,6 +79,8 @@ pub(crate) enum WriterInstruction {
         claim: ClaimNumber,
         fence: Fence,
         start: i64,
+        /// The topic id that the claim has found, if the brokers report ids.
+        topic_id: Option<String>,
         /// Whether the partition has failed before, and gets its own transactions until it has committed.
         is_isolated: bool,
         /// Records below this offset have already waited for the rows that their foreign keys refer to.
@@ -152,6 +157,8 @@ pub(crate) struct WriterSettings {
     /// The deduplication state, if the sink has `dedupe`.
     pub(crate) inbox: Option<Arc<DedupeState>>,
     pub(crate) schemas: Schemas,
+    /// Asks a leader for its epoch.
+    pub(crate) monitor: Monitor,
 }
 
 /// What distinguishes one database failure from another in the log.
@@ -194,6 +201,11 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     backlog: BatchBacklog,
     /// The batch of [`Self::step_with_batch`]. It is set only during that call.
     starting_batch: Option<Batch>,
+    /// The ids under which the consumer fetches its topics, and the id that each partition was claimed with.
+    topic_ids: Arc<ConsumerTopicIds>,
+    expected_topic_ids: HashMap<TopicPartition, ExpectedTopicId>,
+    /// The requests for the leader epochs of partition ends.
+    end_lookups: JoinSet<EndLookup>,
 
     attempt_task: Option<JoinHandle<EndedAttempt<S, K>>>,
     examination_task: Option<JoinHandle<ExaminationResult<S, K>>>,
@@ -247,6 +259,7 @@ enum WriterWakeup<S: Store, K: Sink<S>> {
     AttemptEnded(Box<Result<EndedAttempt<S, K>, JoinError>>),
     ExaminationEnded(Box<Result<ExaminationResult<S, K>, JoinError>>),
     SettleEnded(Result<Result<Vec<Settled>, Failure>, JoinError>),
+    EndLookup(Result<EndLookup, JoinError>),
     QueueReadable,
     /// A deadline has passed, or the loop has only yielded between two drains.
     Tick,
@@ -283,6 +296,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 }
                 WriterWakeup::ExaminationEnded(result) => self.on_examination_ended(*result),
                 WriterWakeup::SettleEnded(result) => self.on_settle_ended(result),
+                WriterWakeup::EndLookup(lookup) => self.on_end_lookup(lookup),
                 WriterWakeup::QueueReadable => {
                     queue.clear_wake();
                     may_have_records = true;
@@ -327,6 +341,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             result = join(&mut self.settle_task), if self.settle_task.is_some() => {
                 WriterWakeup::SettleEnded(result)
             }
+            Some(lookup) = self.end_lookups.join_next() => WriterWakeup::EndLookup(lookup),
             ready = queue_fd.readable(), if may_drain => {
                 if let Ok(mut ready) = ready {
                     ready.clear_ready();
@@ -370,12 +385,14 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 claim,
                 fence,
                 start,
+                topic_id,
                 is_isolated,
                 foreign_key_waited_until,
                 dead_letter_until,
             } => {
                 // Create the topic's counters now, so that they are exported with the value 0.
                 self.metrics_for(&place.topic);
+                self.expect_topic_id(&place, topic_id);
 
                 let partition = place.clone();
                 self.step(WriterEvent::HandedOver {
@@ -430,7 +447,9 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
     /// Closes the batch that was being built, and returns its parts.
     fn close_batch(&mut self, now: Instant) -> Vec<Part> {
-        let parts = self.batch_builder.take_parts(now);
+        let mut parts = self.batch_builder.take_parts(now);
+        self.drop_parts_of_other_topics(&mut parts);
+
         // Attach the schema cache to the parts, so that the sink can look up the schemas of their records.
         self.settings.schemas.serve(&parts);
         parts

@@ -215,6 +215,7 @@ impl WriterState {
                 self.release(&place, claim, finish, &mut effects)
             }
             WriterEvent::Broken { place, reason } => self.close_partition(place, reason, &mut effects),
+            WriterEvent::OtherTopicId { place } => self.on_other_topic_id(place, &mut effects),
             WriterEvent::BatchClosed { parts } => self.queue_batch(parts, &mut effects),
 
             WriterEvent::BackedOff => {
@@ -307,6 +308,17 @@ impl WriterState {
 
         let claim = partition.claim;
         let reason = GiveUpReason::Broken(reason);
+        effects.push(WriterEffect::Report(WriterReport::Gone { place, claim, reason }));
+    }
+
+    /// Gives up a partition whose latest records were dropped. The batches that were closed before them are
+    /// still valid. A pending interruption is replaced, because it waits for the dropped records.
+    fn on_other_topic_id(&mut self, place: TopicPartition, effects: &mut Vec<WriterEffect>) {
+        let Some(partition) = self.partitions.get_mut(&place) else { return };
+        partition.is_open = false;
+        partition.interruption = None;
+
+        let (claim, reason) = (partition.claim, GiveUpReason::OtherTopicId);
         effects.push(WriterEffect::Report(WriterReport::Gone { place, claim, reason }));
     }
 

@@ -21,6 +21,8 @@ pub use record::QueueItem;
 pub(crate) use record::RawRecord;
 #[cfg(feature = "testing")]
 pub(super) use record::through_native;
+mod log_queue;
+pub(super) use log_queue::{LogLine, LogQueue};
 mod list;
 pub(super) use list::set_leader_epoch;
 mod conf;

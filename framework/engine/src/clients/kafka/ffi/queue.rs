@@ -24,6 +24,7 @@ use super::wake_pipe::{WAKE_UP, WakePipe};
 use crate::clients::kafka::context::CallbackContext;
 use crate::clients::kafka::fetch_size::QueueMeter;
 use crate::clients::kafka::login::AuthenticatedClient;
+use crate::clients::kafka::topic_ids::ConsumerTopicIds;
 use crate::clients::kafka::turns::ReadProgress;
 use crate::clients::kafka::writer_queue::{RacePoint, WriterQueue};
 use crate::model::record::TopicPartition;
@@ -34,7 +35,7 @@ pub(in crate::clients::kafka) type SharedClient =
     Arc<ManuallyDrop<AuthenticatedClient<BaseConsumer<CallbackContext>>>>;
 
 /// A queue handle that is destroyed with this value, before its client.
-struct QueueHandle {
+pub(super) struct QueueHandle {
     queue: NonNull<native::rd_kafka_queue_t>,
     wake: Arc<WakePipe>,
     client: SharedClient,
@@ -47,7 +48,7 @@ unsafe impl Sync for QueueHandle {}
 
 impl QueueHandle {
     /// Takes ownership of a librdkafka queue, and makes it write to `wake` when it becomes non-empty.
-    fn adopt(
+    pub(super) fn adopt(
         queue: *mut native::rd_kafka_queue_t,
         wake: Arc<WakePipe>,
         client: &SharedClient,
@@ -60,6 +61,14 @@ impl QueueHandle {
             native::rd_kafka_queue_io_event_enable(queue.as_ptr(), fd, WAKE_UP.as_ptr().cast(), WAKE_UP.len())
         };
         Some(Self { queue, wake, client: Arc::clone(client) })
+    }
+
+    pub(super) fn as_ptr(&self) -> *mut native::rd_kafka_queue_t {
+        self.queue.as_ptr()
+    }
+
+    pub(super) fn client(&self) -> &SharedClient {
+        &self.client
     }
 }
 
@@ -152,7 +161,7 @@ impl NativeQueue {
     }
 }
 
-/// The consumer's own queue, which carries rebalances, errors and log lines, and no records.
+/// The consumer's own queue, which carries rebalances and errors, and no records.
 #[derive(Debug)]
 pub(in crate::clients::kafka) struct ConsumerQueue(QueueHandle);
 
@@ -191,6 +200,7 @@ pub struct WriterQueueReader {
     current: Option<NativeEvent>,
     queue: Arc<WriterQueue>,
     meter: QueueMeter,
+    topic_ids: Arc<ConsumerTopicIds>,
     _gone: NotifyOnDrop,
 }
 
@@ -208,9 +218,32 @@ impl WriterQueueReader {
     pub(in crate::clients::kafka) fn new(
         queue: Arc<WriterQueue>,
         meter: QueueMeter,
+        topic_ids: Arc<ConsumerTopicIds>,
         gone: Arc<WakePipe>,
     ) -> Self {
-        Self { current: None, queue, meter, _gone: NotifyOnDrop(gone) }
+        Self { current: None, queue, meter, topic_ids, _gone: NotifyOnDrop(gone) }
+    }
+
+    /// Returns the ids under which the consumer fetches its topics. Like the reader itself, the result keeps
+    /// the client from being closed.
+    pub(crate) fn topic_ids(&self) -> Arc<ConsumerTopicIds> {
+        Arc::clone(&self.topic_ids)
+    }
+
+    /// Returns the offset after the last record or transaction marker that was polled from a partition, and
+    /// the leader epoch of that record. The offset is negative if nothing was polled since the partition
+    /// started.
+    pub(crate) fn position(&self, place: &TopicPartition) -> (i64, Option<i32>) {
+        let mut list = TopicPartitionList::with_capacity(1);
+        list.add_partition(&place.topic, place.partition);
+
+        // SAFETY: the client is valid, and the list has one element. After an error, its offset is negative.
+        unsafe {
+            native::rd_kafka_position(self.queue.main.0.client.client().native_ptr(), list.ptr());
+            let element = (*list.ptr()).elems;
+            let epoch = native::rd_kafka_topic_partition_get_leader_epoch(element);
+            ((*element).offset, (epoch >= 0).then_some(epoch))
+        }
     }
 
     /// Returns a descriptor that becomes readable **only** when the queue changes from empty to non-empty, or

@@ -40,6 +40,7 @@ impl<S: Store> Supervisor<S> {
                 let foreign_key_waited_until = self.foreign_key_waits.waited(&place, Instant::now());
                 let dead_letter_until = self.claims.dead_letter_ranges().end(&place);
                 let hand_over = WriterInstruction::HandOver {
+                    topic_id: self.topics.claimed_id(&place.topic),
                     place,
                     claim,
                     fence,

@@ -48,6 +48,9 @@ pub(super) fn report_given_up(
                 "{place}: the log was truncated; checking which of the lost records were already written"
             )
         }
+        GiveUpReason::OtherTopicId => {
+            log_partition!(info, place, "{place}: the id of its topic has changed; claiming again")
+        }
         // This is logged when the partition stops.
         GiveUpReason::Broken(ReadInterruption::Missing { .. }) => {
             emit::write_gap(&settings.group, &place.topic)
@@ -58,7 +61,7 @@ pub(super) fn report_given_up(
             live.raise_stall(place.into(), StallCause::Topic, &problem, &problem, outlook);
         }
 
-        GiveUpReason::Waiting { bad } => report_retried_record(bad, &settings.name, live),
+        GiveUpReason::Waiting { bad, .. } => report_retried_record(bad, &settings.name, live),
         GiveUpReason::Rewound { .. }
         | GiveUpReason::UnexpectedOffset { .. }
         | GiveUpReason::Stopped { .. }

@@ -141,6 +141,10 @@ impl<S: Store> Supervisor<S> {
             until_end.on_given_up(place, reason);
         }
 
+        if let GiveUpReason::Waiting { bad, leader_epoch } = reason {
+            self.row_notes.wait_at(place, bad.offset, *leader_epoch);
+        }
+
         match reason {
             GiveUpReason::Rewound { found } | GiveUpReason::UnexpectedOffset { found } => {
                 let expected = self.partitions.get(place).and_then(|partition| partition.stored);

@@ -25,8 +25,7 @@ impl<S: Store> Supervisor<S> {
             }
 
             BackgroundTaskResult::Rows(rows) => {
-                rows.iter().for_each(|(row, known)| self.on_offset_row(row, *known));
-                self.row_notes.store_epochs(rows, &self.partitions);
+                rows.iter().for_each(|(row, known)| self.on_offset_row(row, *known))
             }
             BackgroundTaskResult::Absent(absent) => {
                 absent.into_iter().for_each(|(place, known)| self.on_missing_offset_row(&place, known))

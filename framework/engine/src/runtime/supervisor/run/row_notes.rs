@@ -4,7 +4,6 @@
 //! This module must not write to a row that is no longer ours. It works in the background, except at the end
 //! of a session, which it delays for at most a few seconds.
 
-mod epochs;
 mod release;
 mod stalls;
 
@@ -15,7 +14,6 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::task::{AbortHandle, JoinSet};
 
-use crate::clients::kafka::Monitor;
 use crate::model::record::TopicPartition;
 use crate::model::store::{EventRow, Fence, Store};
 use crate::runtime::supervisor::claimer::{Claimer, CurrentClaims, RETRY_DELAY};
@@ -30,15 +28,14 @@ const FINAL_WRITE_MAX: Duration = Duration::from_secs(2);
 
 pub(super) struct RowNotes<S: Store> {
     store: Arc<S>,
-    monitor: Monitor,
     current_claims: CurrentClaims,
     to_supervisor: UnboundedSender<BackgroundTaskResult>,
     /// The tasks that are storing the state of halted partitions.
     halt_tasks: JoinSet<()>,
     /// The task that is storing the reasons for stalls.
     stall_task: Option<AbortHandle>,
-    /// The task that is filling in missing leader epochs.
-    epoch_task: Option<AbortHandle>,
+    /// The offset and the leader epoch of the record at which each partition has last waited.
+    waiting_records: HashMap<TopicPartition, (i64, Option<i32>)>,
     /// The fences of the rows that were ours when the sink began to end. The map is empty before that.
     final_fences: HashMap<TopicPartition, Fence>,
 }
@@ -47,12 +44,11 @@ impl<S: Store> RowNotes<S> {
     pub(super) fn new(claimer: &Claimer<S>, to_supervisor: UnboundedSender<BackgroundTaskResult>) -> Self {
         Self {
             store: Arc::clone(&claimer.store),
-            monitor: claimer.monitor.clone(),
             current_claims: claimer.current.clone(),
             to_supervisor,
             halt_tasks: JoinSet::new(),
             stall_task: None,
-            epoch_task: None,
+            waiting_records: HashMap::new(),
             final_fences: HashMap::new(),
         }
     }
@@ -77,10 +73,13 @@ impl<S: Store> RowNotes<S> {
         halt: &PartitionHalt,
         partitions: &PartitionMachine,
     ) {
+        let Some(state) = halt.noted() else { return };
+        // After the reset that may follow, the same offset can belong to another record.
+        self.waiting_records.remove(place);
+
         let Some(&AssignedPartition { fence: Some(fence), claim, .. }) = partitions.get(place) else {
             return;
         };
-        let Some(state) = halt.noted() else { return };
         let reason = halt.stored_reason();
         let leader_epoch = halt.leader_epoch;
 

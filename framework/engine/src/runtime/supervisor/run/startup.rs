@@ -213,6 +213,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             policy: settings.on_bad_record,
             bad_records_max: settings.bad_records_max,
             schemas: settings.schemas.clone(),
+            monitor: self.checked.monitor.clone(),
             inbox: settings.dedupe.as_ref().map(|dedupe| writer::DedupeState::new(dedupe, &settings.group)),
             bad_record_log: Arc::default(),
             retry_waits: Arc::clone(&self.live.retry_waits),

@@ -55,6 +55,11 @@ impl SubscribedTopics {
         self.ids.insert(Arc::clone(name), (!id.is_empty()).then(|| id.to_owned()));
     }
 
+    /// Returns the id under which a topic was last claimed, if the brokers reported one.
+    pub(super) fn claimed_id(&self, name: &str) -> Option<String> {
+        self.ids.get(name).cloned().flatten()
+    }
+
     /// Compares a topic's id with the claimed one. If the topic was recreated, the stored offsets do not
     /// apply to it, and the result is the reason for stopping its partitions.
     pub(super) fn check_id(&mut self, name: &str, id: &str) -> Option<String> {

@@ -87,7 +87,7 @@ impl<S: Store> UntilEnd<S> {
     /// operator, whereas a sink that asks for a retry expects its problem to end.
     pub(super) fn on_given_up(&mut self, place: &TopicPartition, reason: &GiveUpReason) {
         let needs_operator = match reason {
-            GiveUpReason::Waiting { bad } => bad.sql_state.is_some(),
+            GiveUpReason::Waiting { bad, .. } => bad.sql_state.is_some(),
             GiveUpReason::MissingParentRow { .. } => false,
             _ => return,
         };

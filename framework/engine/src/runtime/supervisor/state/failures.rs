@@ -59,9 +59,8 @@ impl PartitionMachine {
             }
 
             // Reading was interrupted.
-            GiveUpReason::Broken(ReadInterruption::OutOfRange | ReadInterruption::Error) => {
-                AfterRelease::Claim
-            }
+            GiveUpReason::Broken(ReadInterruption::OutOfRange | ReadInterruption::Error)
+            | GiveUpReason::OtherTopicId => AfterRelease::Claim,
             // The next claim finds out whether any truncated records were stored. If they were only read, the
             // partition continues.
             GiveUpReason::Broken(ReadInterruption::Truncated { intact: Some(intact) }) => {

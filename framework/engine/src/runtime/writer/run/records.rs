@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use super::{DRAIN_MAX, WriterLoop, WriterMessage};
+use super::{DRAIN_MAX, WriterLoop};
 use crate::clients::kafka::{QueueItem, RawRecord, WriterQueueReader};
 use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
@@ -38,7 +38,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     self.on_record(place, &record, now);
                 }
                 Some(QueueItem::End { topic, partition, offset }) => {
-                    self.on_end_of_partition(&topic, partition, offset)
+                    let place = self.batch_builder.topic_partition(&topic, partition);
+                    self.on_end_of_partition(queue, place, offset);
                 }
                 Some(QueueItem::Broken {
                     topic, partition, out_of_range, truncated, intact, reason, ..
@@ -88,25 +89,9 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
     }
 
-    fn on_end_of_partition(&mut self, topic: &str, partition: i32, offset: i64) {
-        let place = self.batch_builder.topic_partition(topic, partition);
-        if self.settings.reports_ends
-            && let Some(claim) = self.state.claim(&place)
-        {
-            self.send_message(WriterMessage::AtEnd { place: place.clone(), claim });
-        }
-        if let RecordAcceptance::From(from) = self.state.advance_to_end(&place, offset) {
-            match self.batch_builder.builder_continuing_at(&place, from) {
-                Ok(builder) => builder.pass_to(offset),
-                Err(gap) => return self.report_gap(place, gap),
-            }
-            self.metrics_for(&place.topic).gap(OffsetGapCause::Missing);
-        }
-    }
-
     /// Reports that records were lost between the queue and the batch. The records before the gap are
     /// complete, and no later record is accepted.
-    fn report_gap(&mut self, place: TopicPartition, Gap { from, to }: Gap) {
+    pub(super) fn report_gap(&mut self, place: TopicPartition, Gap { from, to }: Gap) {
         self.step(WriterEvent::Broken { place, reason: ReadInterruption::Missing { from, to } });
     }
 }

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tokio::task::JoinSet;
 use tracing::Instrument;
 
 use super::{WriterInstruction, WriterLoop, WriterMessage, WriterSettings, sizing};
@@ -79,6 +80,9 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
         runtime,
         backlog: BatchBacklog::new(read_ahead_bytes),
         starting_batch: None,
+        topic_ids: queue.topic_ids(),
+        expected_topic_ids: HashMap::new(),
+        end_lookups: JoinSet::new(),
         attempt_task: None,
         examination_task: None,
         settle_task: None,

@@ -193,6 +193,17 @@ impl WriterState {
         self.leave_before(claimed, offset, GiveUpReason::Stopped { bad, leader_epoch }, effects)
     }
 
+    /// Has the partition retry this record until it can be written. All earlier records are committed first.
+    pub(super) fn wait_before(
+        &mut self,
+        claimed: ClaimedPart,
+        bad: BadRecord,
+        effects: &mut Vec<WriterEffect>,
+    ) -> Option<ClaimedPart> {
+        let (offset, leader_epoch) = (bad.offset, claimed.part.leader_epoch(bad.offset));
+        self.leave_before(claimed, offset, GiveUpReason::Waiting { bad, leader_epoch }, effects)
+    }
+
     /// Cuts a part before the record at which its partition leaves the writer. Returns the piece that must
     /// still be written, if any.
     pub(super) fn leave_before(

@@ -43,6 +43,9 @@ pub(crate) enum WriterEvent {
     Released { place: TopicPartition, claim: ClaimNumber, finish: bool },
     /// The queue delivered an error for this partition, or records are missing.
     Broken { place: TopicPartition, reason: ReadInterruption },
+    /// The consumer has had another id for the partition's topic than the claimed one. The records that were
+    /// collected since the last batch have been dropped.
+    OtherTopicId { place: TopicPartition },
     /// A batch is ready to become the next transaction. This is sent only while the writer is idle.
     BatchClosed { parts: Vec<Part> },
     /// The transaction is committed.
@@ -235,9 +238,11 @@ pub(crate) enum GiveUpReason {
     /// A record's foreign key refers to a row that does not exist yet. All earlier records are committed. The
     /// records below `read` share its wait.
     MissingParentRow { bad: BadRecord, read: i64 },
-    /// This record cannot be written now but is not known to be bad. Everything before it is stored. It is
-    /// retried until it can be written or an operator skips it.
-    Waiting { bad: BadRecord },
+    /// This record, which has this leader epoch, cannot be written now but is not known to be bad. Everything
+    /// before it is stored. It is retried until it can be written or an operator skips it.
+    Waiting { bad: BadRecord, leader_epoch: Option<i32> },
+    /// The consumer may have fetched from another topic of the same name.
+    OtherTopicId,
     /// The queue delivered an error, or records are missing.
     Broken(ReadInterruption),
 }

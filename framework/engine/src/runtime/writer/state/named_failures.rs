@@ -21,8 +21,7 @@ impl WriterState {
         if waits(error.suspicion, &transaction.parts[index].part, *offset) {
             let claimed = transaction.parts.remove(index);
             let bad = error.description.clone().of(place.clone(), *offset);
-            if let Some(earlier) = self.leave_before(claimed, *offset, GiveUpReason::Waiting { bad }, effects)
-            {
+            if let Some(earlier) = self.wait_before(claimed, bad, effects) {
                 transaction.parts.insert(index, earlier);
             }
             if error.suspicion == SuspectedCause::SinkUnavailable {

@@ -110,14 +110,14 @@ impl WriterState {
             }
             (SuspectedCause::Unexplained, Some(OtherRecordsEvidence::NoComparison)) => {
                 bad.message.push_str("; no other record has shown yet whether this record is the cause");
-                self.leave_before(claimed, offset, GiveUpReason::Waiting { bad }, effects)
+                self.wait_before(claimed, bad, effects)
             }
             // Other records fail too, or this one does not fail every time.
             (SuspectedCause::Unexplained, None) => {
                 return self.give_up(claimed, GiveUpReason::TableFailed, effects);
             }
             (cause, _) if named_failures::waits(cause, &claimed.part, offset) => {
-                self.leave_before(claimed, offset, GiveUpReason::Waiting { bad }, effects)
+                self.wait_before(claimed, bad, effects)
             }
             // The sink's own code has failed. Only an operator can have the record saved as a dead letter.
             _ => match claimed.part.policy_at(offset, OnBadRecord::Stop) {

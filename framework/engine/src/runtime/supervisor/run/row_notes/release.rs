@@ -1,5 +1,4 @@
-//! Stores the end of a sink: that its partitions were released, the reason if it was not asked to stop, and
-//! the leader epochs that the offsets lack.
+//! Stores the end of a sink: that its partitions were released, and the reason if it was not asked to stop.
 
 use super::*;
 use crate::model::error::Class;
@@ -48,21 +47,7 @@ impl<S: Store> RowNotes<S> {
             }
         };
 
-        // An offset that passed a final transaction marker has no leader epoch, and no later check will add
-        // it.
-        let fill_epochs = async {
-            let places: Vec<TopicPartition> = fences.iter().map(|(place, _)| place.clone()).collect();
-            if let Ok(mut rows) = self.store.rows(&places).await {
-                rows.retain(|row| fences.contains(&(row.place.clone(), row.fence)));
-                epochs::complete(&*self.store, &self.monitor, rows).await;
-            }
-        };
-
-        let (released, _) = tokio::join!(
-            tokio::time::timeout(FINAL_WRITE_MAX, release),
-            tokio::time::timeout(FINAL_WRITE_MAX, fill_epochs)
-        );
-        match released {
+        match tokio::time::timeout(FINAL_WRITE_MAX, release).await {
             Ok(Ok(())) => {}
             Ok(Err(failure)) => {
                 tracing::debug!("the release of the partitions could not be stored: {failure}")

@@ -151,7 +151,7 @@ fn failing_record_waits_if_there_is_none_to_compare() {
     for policy in POLICIES {
         let result = write_with_failing_records(policy, SuspectedCause::Unexplained, (1, 1), &[(0, 0)]);
         assert!(
-            matches!(&result.removed[..], [(0, GiveUpReason::Waiting { bad })] if bad.offset == 0),
+            matches!(&result.removed[..], [(0, GiveUpReason::Waiting { bad, .. })] if bad.offset == 0),
             "{policy:?}"
         );
         assert!(result.committed.is_empty());
@@ -164,7 +164,7 @@ fn missing_table_partition_causes_a_wait_under_every_policy() {
         let result =
             write_with_failing_records(policy, SuspectedCause::MissingObject, (2, 20), &[(0, 7), (0, 9)]);
         assert!(
-            matches!(&result.removed[..], [(0, GiveUpReason::Waiting { bad })] if bad.offset == 7),
+            matches!(&result.removed[..], [(0, GiveUpReason::Waiting { bad, .. })] if bad.offset == 7),
             "{policy:?}"
         );
         assert_eq!((result.written.len(), result.dead_letters.len(), result.examinations), (27, 0, 0));
@@ -272,7 +272,7 @@ fn a_record_that_the_sink_names_needs_no_search() {
             assert_eq!(result.failed, failures);
             assert_eq!(result.written.len() as i64, 40 + offset);
             match (suspicion, &result.removed[..]) {
-                (SuspectedCause::SinkUnavailable, [(1, GiveUpReason::Waiting { bad })])
+                (SuspectedCause::SinkUnavailable, [(1, GiveUpReason::Waiting { bad, .. })])
                 | (SuspectedCause::SinkFailed, [(1, GiveUpReason::Stopped { bad, .. })]) => {
                     assert_eq!(bad.offset, offset);
                 }
