@@ -61,10 +61,7 @@ impl Settings {
     }
 
     fn command(&self, name: &str, client: &str, url: &str) -> Launch {
-        let protocol = match self.run.protocol {
-            Protocol::Cooperative => format!("session.timeout.ms = {}", SESSION.as_millis()),
-            Protocol::Consumer => "group.protocol = 'consumer'".to_owned(),
-        };
+        let protocol = protocol_options(self.run.protocol);
         let kafka = format!("client.id = {client:?}\ntopic.metadata.refresh.interval.ms = 2000\n{protocol}");
 
         let url = match &self.second_host {
@@ -89,6 +86,14 @@ impl Launcher for Settings {
 
     fn new_proxy(&self) -> Option<Proxy> {
         self.run.has_database_server().then(|| Proxy::start(&self.url))
+    }
+}
+
+/// Returns the Kafka options that select a group protocol.
+pub(crate) fn protocol_options(protocol: Protocol) -> String {
+    match protocol {
+        Protocol::Cooperative => format!("session.timeout.ms = {}", SESSION.as_millis()),
+        Protocol::Consumer => "group.protocol = 'consumer'".to_owned(),
     }
 }
 

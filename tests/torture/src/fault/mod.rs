@@ -27,6 +27,7 @@
 //! count as stalled. A fault that affects instances must also affect [`Testbed::controls`], which have to
 //! write duplicates under it.
 
+mod backlog;
 mod broker;
 mod brokers;
 mod clock;
@@ -66,6 +67,8 @@ use crate::testbed::Testbed;
 /// All kinds of fault.
 #[rustfmt::skip]
 pub(crate) const KINDS: &[&Kind] = &[
+    &backlog::AFTER_RESET,
+    &backlog::FIRST_LOAD,
     &broker::COORDINATOR,
     &broker::FROZEN,
     &broker::KILLED,
