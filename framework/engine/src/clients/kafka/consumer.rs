@@ -46,6 +46,7 @@ use super::monitor::locked;
 use super::settings::ConsumerSettings;
 use super::skips::SkipDetector;
 use super::topic_ids::{self, ConsumerTopicIds};
+use super::validation::Validations;
 use super::writer_queue::WriterQueue;
 use super::{ErrorCode, OversizedResponse, assignment};
 use crate::model::record::TopicPartition;
@@ -246,6 +247,7 @@ pub(crate) fn start_with_membership_and_mirror(
         was_member: Arc::clone(&was_member),
         shared_membership,
         committer: mirror.map(|mirror| MirrorCommitter::new(mirror, settings.group_id.clone())),
+        validations: Validations::default(),
         commands: command_receiver,
         events,
     };
@@ -314,6 +316,7 @@ pub(super) struct ConsumerThread {
     shared_membership: Option<SharedGroupMembership>,
     /// Commits copies of the stored offsets to the consumer group, if `mirror_offsets` is set.
     committer: Option<MirrorCommitter>,
+    validations: Validations,
     pub(super) commands: mpsc::Receiver<ConsumerCommand>,
     pub(super) events: UnboundedSender<ConsumerEvent>,
 }
@@ -345,6 +348,7 @@ impl ConsumerThread {
             self.sleep();
         };
 
+        self.validations = Validations::default();
         if let Some(shared) = &self.shared_membership {
             shared.set(None);
         }
@@ -382,6 +386,7 @@ impl ConsumerThread {
         }
 
         self.update_membership(MembershipInput::Tick);
+        assignment::wake_brokers(&self.client, &self.validations.due(Instant::now()));
         self.publish_membership();
         self.commit_mirrored_offsets();
         Ok(())
@@ -454,10 +459,10 @@ impl ConsumerThread {
         }
     }
 
-    /// Sleeps until an event or a command arrives, or until a revocation is overdue.
+    /// Sleeps until an event or a command arrives, or until a revocation is overdue or a leader must be woken.
     pub(super) fn sleep(&self) {
-        let time_left =
-            self.membership.deadline().map(|deadline| deadline.saturating_duration_since(Instant::now()));
+        let deadline = self.membership.deadline().into_iter().chain(self.validations.next_wake()).min();
+        let time_left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
         self.wake.wait(time_left.unwrap_or(SLEEP_MAX).min(SLEEP_MAX));
         self.wake.clear();
         self.heartbeat.tick();
@@ -546,7 +551,7 @@ impl ConsumerThread {
         }
     }
 
-    fn carry_out(&self, action: MembershipAction) {
+    fn carry_out(&mut self, action: MembershipAction) {
         match action {
             MembershipAction::AnswerAssign => assignment::answer_assign(&self.client),
             MembershipAction::AnswerRevoke(places) => {
@@ -556,6 +561,7 @@ impl ConsumerThread {
                 assignment::unassign(&self.client, &self.writer_queues, &places)
             }
             MembershipAction::Assign(list) => {
+                self.validations.begin(&list, Instant::now());
                 for answer in assignment::assign(&self.client, &self.writer_queues, list) {
                     self.send(answer);
                 }

@@ -38,6 +38,7 @@ mod statistics;
 mod topic_ids;
 pub(crate) use topic_ids::{ConsumerTopicIds, ExpectedTopicId};
 mod turns;
+mod validation;
 pub(crate) mod watchdog;
 pub(crate) mod writer_queue;
 pub(crate) use refusal::ProducerPermission;
