@@ -84,9 +84,9 @@ pub use oncesink_engine::Sink;
 pub use oncesink_engine::{
     BadRecord, Batch, BatchLimits, Class, CommitFailure, ConfigSource, Counts, DataError, DeadLetter,
     Encoded, Failure, Headers, Isolation, LiveSink, OperableStore, Part, Pattern, Reason, Record, RecordIter,
-    SinkError, SinkOutcome, SinkSettings, SinkTask, Slice, SliceBuilder, SliceEnd, StartupCheckReport,
-    Statements, TopicPartition, Topics, Touches, Uuid, Written, check, command_hints, kafka, metrics,
-    position, run,
+    RejectionCode, SinkError, SinkOutcome, SinkSettings, SinkTask, Slice, SliceBuilder, SliceEnd,
+    StartupCheckReport, Statements, TopicPartition, Topics, Touches, Uuid, Written, check, command_hints,
+    kafka, metrics, position, run,
 };
 #[doc(inline)]
 pub use oncesink_engine::{entries, inbox, letters, schemas, tables};

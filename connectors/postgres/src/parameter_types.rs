@@ -56,7 +56,9 @@ pub(crate) async fn check(tx: &mut Tx, statements: &[ParameterTypes]) -> Result<
 
     let rows = tx.sql().fetch_all(query(&first.settings, statements).as_str()).await.map_err(|error| {
         // A rollback does not deallocate the statements, so the session must not be used again.
-        Failure { session_alive: false, ..Failure::from(error).context("checking the types of parameters") }
+        let mut failure = Failure::from(error).context("checking the types of parameters");
+        failure.session_alive = false;
+        failure
     })?;
     let found = rows
         .iter()

@@ -57,7 +57,9 @@ pub(crate) fn failed(table: &Table, column: usize, error: sqlx::Error) -> Failur
     };
     let data = DataError { reason: Reason::ServerData, table: Some(name), column: Some(column.name.clone()) };
     let value = format!("the value for {place} as {}", column.type_name);
-    Failure { data: Some(Box::new(data)), ..unparsable(&failure, &value) }
+    let mut failure = unparsable(&failure, &value);
+    failure.data = Some(Box::new(data));
+    failure
 }
 
 /// Names the enum columns of a table if the server has rejected some text. Its own message cannot be shown,
@@ -93,9 +95,7 @@ fn unparsable(cause: &Failure, value: &str) -> Failure {
     let message = format!(
         "the server cannot read {value} (its message may quote the value, so it is only in the server's log)"
     );
-    Failure {
-        sql_state: cause.sql_state.clone(),
-        session_alive: true,
-        ..Failure::new(Class::BadRecord, message)
-    }
+    let mut failure = Failure::new(Class::BadRecord, message).with_live_session();
+    failure.sql_state.clone_from(&cause.sql_state);
+    failure
 }

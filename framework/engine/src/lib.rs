@@ -29,6 +29,7 @@ pub use model::dead_letter::DeadLetter;
 pub use model::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
 pub use model::preview::{Account, FieldPathMatch, MappingSummary, Origin, Preview, Touches};
 pub use model::record::{Headers, Record, TopicPartition};
+pub use model::rejection_code::RejectionCode;
 pub use model::settings::{BatchLimits, SinkSettings};
 pub use model::sink::{Isolation, Sink, Statements};
 pub use model::topics::{Pattern, Topics};

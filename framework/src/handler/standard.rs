@@ -21,7 +21,7 @@ use std::fmt;
 use std::time::Duration;
 
 use oncesink_engine::internal::custom_sink::{self, copy_error};
-use oncesink_engine::{BadRecord, Class, DataError, Failure, Reason, SinkError};
+use oncesink_engine::{Class, DataError, Failure, Reason, SinkError};
 
 pub use super::context::after_commit;
 use super::error::HandlerError;
@@ -37,12 +37,12 @@ pub struct Error(pub(super) Box<SinkError>);
 /// consists of up to 48 lowercase letters, digits and underscores.
 #[must_use = "return the error, as in `bail!(reject(..))`"]
 pub fn reject(code: &'static str) -> Error {
-    let rejection = |code| Failure {
-        data: Some(Box::new(DataError { reason: Reason::Rejected, table: None, column: None })),
-        session_alive: true,
-        ..Failure::new(Class::BadRecord, code)
+    let rejection = |reason: Reason| {
+        let mut failure = Failure::new(Class::BadRecord, reason.code()).with_live_session();
+        failure.data = Some(Box::new(DataError { reason, table: None, column: None }));
+        failure
     };
-    Error(Box::new(BadRecord::custom_code(code).map_or_else(custom_sink::failed, rejection).into()))
+    Error(Box::new(Reason::custom(code).map_or_else(custom_sink::failed, rejection).into()))
 }
 
 /// Returns an error that has the record tried again after a back-off, without a limit. The later records of
@@ -59,8 +59,8 @@ pub fn retry(reason: impl fmt::Display) -> Error {
 #[must_use = "return the error, as in `bail!(retry_for(..))`"]
 pub fn retry_for(limit: Duration, code: &'static str) -> Error {
     let message = format!("the handler asks for retries for up to {limit:?}: {code}");
-    let waiting = |code| custom_sink::not_ready_for(message, limit, code);
-    Error(Box::new(BadRecord::custom_code(code).map_or_else(custom_sink::failed, waiting).into()))
+    let waiting = |reason| custom_sink::not_ready_for(message, limit, reason);
+    Error(Box::new(Reason::custom(code).map_or_else(custom_sink::failed, waiting).into()))
 }
 
 thread_local! {

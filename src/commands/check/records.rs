@@ -6,7 +6,7 @@ use std::sync::Arc;
 use oncesink::config::{OnBadRecord, SinkSection};
 use oncesink::internal::offline::without_advice;
 use oncesink::plan::{Account, FieldPathMatch, Preview};
-use oncesink::{BadRecord, Class, Part, Record, SinkError, command_hints};
+use oncesink::{BadRecord, Class, Part, Reason, Record, SinkError, command_hints};
 
 use super::report::CheckFinding;
 use crate::commands::CommandContext;
@@ -336,7 +336,7 @@ fn stops_partition(sink: &SinkSection, sample: &TopicSample, bad: &BadRecord) ->
         _ if sample.is_in_dead_letter_range(bad) => false,
         OnBadRecord::Stop => true,
         OnBadRecord::DeadLetter => false,
-        OnBadRecord::Skip => bad.code() == BadRecord::UNKNOWN_SCHEMA && sink.schemas.may_be_hidden(),
+        OnBadRecord::Skip => bad.reason == Reason::UnknownSchema && sink.schemas.may_be_hidden(),
     }
 }
 

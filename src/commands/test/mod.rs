@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use oncesink::config::{Config, Environment, SinkSection, SupportedKindsAndProperties};
 use oncesink::internal::config::ConfigFiles;
 use oncesink::internal::offline::{self, DeclaredTable};
-use oncesink::{BadRecord, Part, Record, SinkError};
+use oncesink::{Part, Reason, Record, SinkError};
 use serde_json::json;
 
 use self::rows::MappedRecord;
@@ -121,7 +121,7 @@ fn map_records(
         results.unknown.extend(trial.unknown);
 
         for (nth, effects) in places.into_iter().zip(trial.effects) {
-            if matches!(&effects, Err(SinkError::Bad(bad)) if bad.iter().any(|bad| bad.code() == BadRecord::UNKNOWN_SCHEMA))
+            if matches!(&effects, Err(SinkError::Bad(bad)) if bad.iter().any(|bad| bad.reason == Reason::UnknownSchema))
             {
                 return Err(CliError::configuration(format!(
                     "record {} of --records refers to a schema, but test does not contact the schema \

@@ -102,8 +102,8 @@ pub(crate) fn classify_error(reported: u16, state: &str, text: &str) -> Failure 
         None => text.split(['\'', '"', '`']).next().unwrap_or_default().trim_end().to_owned(),
     };
 
-    let mut failure = Failure::new(class, format!("{message} (error {reported}){}", fix(number)));
-    failure.source = Some(Box::new(oncesink_engine::internal::FailureCause::ErrorNumber(reported)));
+    let mut failure = Failure::new(class, format!("{message} (error {reported}){}", fix(number)))
+        .with_cause(oncesink_engine::internal::FailureCause::ErrorNumber(reported));
     failure.sql_state = (!state.is_empty()).then(|| state.to_owned());
     failure.session_alive = !ends_the_session(number);
     if class == Class::BadRecord {

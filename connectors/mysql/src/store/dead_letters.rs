@@ -102,7 +102,7 @@ async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>
             "{table}: stored only {kept} of {} dead letters; check whether a trigger on it drops rows",
             letters.len()
         );
-        return Err(Failure { session_alive: true, ..Failure::new(Class::SickObject, message) });
+        return Err(Failure::new(Class::SickObject, message).with_live_session());
     }
     Ok(())
 }

@@ -199,7 +199,9 @@ pub(super) fn is_retried(error: &SinkError) -> bool {
 
 /// Returns a failure that is retried like a deadlock.
 pub(super) fn conflict(message: &str) -> Failure {
-    Failure { message: message.to_owned(), ..classify::classify_error(ER_LOCK_DEADLOCK, "40001", "") }
+    let mut failure = classify::classify_error(ER_LOCK_DEADLOCK, "40001", "");
+    message.clone_into(&mut failure.message);
+    failure
 }
 
 /// Returns the failure for a transaction that the driver has probably rolled back after a deadlock. It is not
@@ -217,7 +219,7 @@ fn commit_after_deadlock() -> Failure {
     let message = "the handler has continued after a deadlock or a ROLLBACK, and has then committed, probably a \
                    nested transaction. The driver sends a real COMMIT for that, which may have stored rows without \
                    their offsets. Return the errors of nested transactions";
-    Failure::fatal(message).with_source(FailureCause::StrayCommit)
+    Failure::fatal(message).with_cause(FailureCause::StrayCommit)
 }
 
 /// Returns the failure for a statement that the server has rolled back, in a transaction that is still open.
@@ -227,7 +229,7 @@ pub(super) fn hidden_error() -> Failure {
          swallowed an error of one of its statements, such as a lock timeout or a duplicate key, remove its \
          CONTINUE HANDLER",
     );
-    Failure { session_alive: true, ..failure.with_source(FailureCause::IgnoredError) }
+    failure.with_cause(FailureCause::IgnoredError).with_live_session()
 }
 
 /// Decides what an error in the round trip of COMMIT says about a transaction that still had its savepoint.
@@ -237,7 +239,7 @@ pub(super) fn commit_failure(failure: Failure) -> CommitFailure {
     }
     // A trigger or a check of the offsets table has rejected the update, for which no record is to blame.
     if failure.class == Class::BadRecord {
-        return CommitFailure::RolledBack(Failure { class: Class::SickObject, ..failure });
+        return CommitFailure::RolledBack(failure.with_class(Class::SickObject));
     }
     CommitFailure::InDoubt(failure)
 }

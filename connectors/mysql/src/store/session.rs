@@ -180,7 +180,7 @@ fn settings_failure(failure: Failure) -> Failure {
         Class::Transient | Class::WrongServer => failure.class,
         _ => Class::Fatal,
     };
-    Failure { class, ..failure.context("the server rejects oncesink's session settings") }
+    failure.context("the server rejects oncesink's session settings").with_class(class)
 }
 
 /// Takes the named lock that identifies the session.

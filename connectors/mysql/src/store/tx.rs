@@ -17,7 +17,6 @@ mod probe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use oncesink_engine::internal::FailureCause;
 use oncesink_engine::{Class, CommitFailure, Failure, Isolation, Statements, TopicPartition};
 use oncesink_sql::internal::offsets::OwnTableNames;
 use sqlx::mysql::MySqlRow;
@@ -186,7 +185,7 @@ pub(super) async fn check_before_commit(tx: &mut Tx) -> Result<(), Failure> {
             // The writer then searches for the record that causes the error, by writing again. That is safe:
             // with `Counters` nothing can have committed, and with `Marks` a commit has paused the
             // partitions.
-            return Err(failure.with_source(FailureCause::IgnoredError));
+            return Err(failure.of_ignored_error());
         }
         return Err(failure);
     }
@@ -218,10 +217,7 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
         Err(error) if classify::number(&error) == Some(ER_SP_DOES_NOT_EXIST) => {
             // MySQL uses this error number for a missing savepoint too. Our transaction had therefore already
             // ended, and the COMMIT has not run.
-            Err(CommitFailure::RolledBack(Failure {
-                class: Class::Fatal,
-                ..Failure::from(error).context(ENDED)
-            }))
+            Err(CommitFailure::RolledBack(Failure::from(error).context(ENDED).with_class(Class::Fatal)))
         }
         Err(error) => Err(commit_failure(Failure::from(error))),
     }

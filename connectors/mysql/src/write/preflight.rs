@@ -98,7 +98,7 @@ pub(super) async fn check<'p>(
 
 fn altered(table: &Table) -> Failure {
     let message = format!("table {} was altered", table.display());
-    Failure { session_alive: true, ..Failure::new(Class::StaleCatalog, message) }
+    Failure::new(Class::StaleCatalog, message).with_live_session()
 }
 
 /// Returns the step with the most keys for each target and operation, because it is the likeliest to scan.

@@ -6,7 +6,7 @@
 //! constraint. The message of an error with an unknown cause is replaced if the error comes from writing
 //! records.
 
-use oncesink_engine::internal::{FailureCause, SuspectedCause};
+use oncesink_engine::internal::SuspectedCause;
 use oncesink_engine::{Class, DataError, Failure, Reason};
 use oncesink_sql::internal::driver;
 use sqlx::error::DatabaseError;
@@ -73,7 +73,7 @@ fn classify_fields(state: &str, error: &driver::ServerError, session_alive: bool
     });
 
     match state {
-        IN_FAILED_TRANSACTION => failure.with_source(FailureCause::IgnoredError),
+        IN_FAILED_TRANSACTION => failure.of_ignored_error(),
         _ if is_invalid_statement(state, error, session_alive) => failure.of_invalid_statement(),
         _ => failure,
     }

@@ -260,8 +260,5 @@ pub(super) fn blame_connector(failure: Failure) -> Failure {
     if failure.sql_state.as_deref() != Some(IN_FAILED_TRANSACTION) {
         return failure;
     }
-    Failure {
-        class: Class::Fatal,
-        ..failure.context("the connector swallowed an error of a statement and continued")
-    }
+    failure.context("the connector swallowed an error of a statement and continued").with_class(Class::Fatal)
 }

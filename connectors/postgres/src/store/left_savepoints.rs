@@ -37,9 +37,10 @@ impl LeftSavepoints {
     pub(super) fn note_found(&self) -> Failure {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
 
-        let failure =
+        let mut failure =
             Failure::new(Class::Transient, "a handler may have left a savepoint for its later calls");
-        Failure { sql_state: Some(SERIALIZATION_FAILURE.to_owned()), session_alive: true, ..failure }
+        failure.sql_state = Some(SERIALIZATION_FAILURE.to_owned());
+        failure.with_live_session()
     }
 }
 

@@ -39,7 +39,9 @@ impl From<CallError> for Failure {
 
 /// Returns a failure that prevents a start, and that a running sink waits for an operator to fix.
 pub(super) fn refused(message: impl Into<String>) -> Failure {
-    Failure { refused: true, ..Failure::new(Class::Transient, message) }
+    let mut failure = Failure::new(Class::Transient, message);
+    failure.refused = true;
+    failure
 }
 
 /// An open connection.

@@ -111,11 +111,10 @@ impl Sentinels {
         let answers = self.answers.borrow();
         answers.primary.clone().ok_or_else(|| {
             let reasons = Vec::from_iter(answers.failures().map(ToString::to_string)).join("; ");
-            let refused = answers.failures().all(|failure| failure.refused);
-            Failure {
-                refused,
-                ..Failure::new(Class::Transient, format!("no sentinel names a primary: {reasons}"))
-            }
+            let mut failure =
+                Failure::new(Class::Transient, format!("no sentinel names a primary: {reasons}"));
+            failure.refused = answers.failures().all(|failure| failure.refused);
+            failure
         })
     }
 

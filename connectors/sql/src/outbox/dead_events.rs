@@ -99,7 +99,9 @@ pub async fn replay<S: OutboxStore>(
             }
             _ => String::new(),
         };
-        Failure { message: format!("nothing was replayed: {}{fix}", failure.message), ..failure }
+        let mut failure = failure.context("nothing was replayed");
+        failure.message.push_str(&fix);
+        failure
     })?;
 
     store.commit(tx).await.map_err(|failure| match failure {

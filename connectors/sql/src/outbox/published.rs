@@ -95,12 +95,11 @@ impl<S: OutboxStore> Sink<S> for SqlOutbox<S> {
             let applied = self.apply(tx, &LedgerRecord::of(&record, self.source)?.entries).await;
             // A foreign key or trigger that prevents the delete must not make the ledger record a bad record.
             // Skipping that record would publish its events again.
-            applied.map_err(Failure::without_suspicion).map_err(|failure| {
-                match failure.class {
-                    Class::BadRecord => Failure { class: Class::SickObject, data: None, ..failure },
-                    _ => failure,
+            applied.map_err(Failure::without_suspicion).map_err(|mut failure| {
+                if failure.class == Class::BadRecord {
+                    (failure.class, failure.data) = (Class::SickObject, None);
                 }
-                .context("deleting published events")
+                failure.context("deleting published events")
             })?;
         }
         Ok(Written::records(batch.len()))

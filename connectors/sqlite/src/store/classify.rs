@@ -36,7 +36,7 @@ fn classify_error(code: i32, text: &str) -> Failure {
     let mut failure = Failure::new(class, message(code, text));
     failure.sql_state = Some(name(code));
     if code == native::SQLITE_ERROR && text.starts_with("no such table") {
-        failure = failure.with_source(oncesink_engine::internal::FailureCause::MissingTable);
+        failure = failure.with_cause(oncesink_engine::internal::FailureCause::MissingTable);
     }
 
     failure.session_alive = matches!(

@@ -59,7 +59,7 @@ pub(super) async fn store(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) 
         if kept.rows_affected() != 1 {
             let message =
                 "oncesink_dead_letters did not store a dead letter; check whether a trigger on it drops rows";
-            return Err(Failure { session_alive: true, ..Failure::new(Class::SickObject, message) });
+            return Err(Failure::new(Class::SickObject, message).with_live_session());
         }
     }
     Ok(())
@@ -71,5 +71,7 @@ fn blame_table(failure: Failure) -> Failure {
         Class::BadRecord => Class::SickObject,
         class => class,
     };
-    Failure { class, data: None, ..failure }.context("oncesink_dead_letters")
+    let mut failure = failure.with_class(class).context("oncesink_dead_letters");
+    failure.data = None;
+    failure
 }

@@ -1,12 +1,12 @@
 //! The reasons for which a store can refuse a commit, if it checks offsets and records only at that point.
 //!
-//! [`CommitFailure`] has no variant for a refusal, so the reason is the source of a [`Failure`].
+//! [`CommitFailure`] has no variant for a refusal, so its [`Failure`] holds the reason.
 
 use crate::model::error::{BadRecord, Class, CommitFailure, Failure};
 use crate::model::record::TopicPartition;
 
 /// Why a commit was refused without changing anything.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum CommitRefusal {
     #[error("some partitions have another owner or another offset")]
     Fenced(Vec<TopicPartition>),
@@ -18,7 +18,9 @@ pub(crate) enum CommitRefusal {
 
 impl CommitRefusal {
     fn into_failure(self, class: Class) -> CommitFailure {
-        CommitFailure::RolledBack(Failure::new(class, self.to_string()).with_source(self))
+        let mut failure = Failure::new(class, self.to_string());
+        failure.marks.refusal = Some(self);
+        CommitFailure::RolledBack(failure)
     }
 }
 
@@ -45,6 +47,6 @@ impl CommitFailure {
 impl Failure {
     /// Returns the reason for the refusal, if this failure is a refused commit.
     pub(crate) fn commit_refusal(&self) -> Option<&CommitRefusal> {
-        self.source.as_ref()?.downcast_ref()
+        self.marks.refusal.as_ref()
     }
 }

@@ -16,7 +16,7 @@ pub use self::call::{CallSupervisor, EndedCall, TransactionProbe};
 use crate::model::batch::{Batch, Encoded};
 use crate::model::error::{Class, DataError, Failure, FailureCause, Reason, SinkError};
 use crate::model::record::{Record, TopicPartition};
-use crate::model::suspicion::{RetryLimit, SuspectedCause, SuspectedCauseMarker};
+use crate::model::suspicion::{RetryLimit, SuspectedCause};
 
 /// The default time after which the SQL stores end a transaction that sends no statement.
 pub const IDLE_MAX: Duration = Duration::from_secs(10);
@@ -60,14 +60,11 @@ pub fn not_ready(message: impl Into<String>) -> Failure {
     caused_by_a_record(SuspectedCause::NotReady, "not_ready", message.into())
 }
 
-/// Does the same as [`not_ready`], until the record has waited for `limit`. It is then rejected with `code`,
-/// which comes from `BadRecord::custom_code`.
-pub fn not_ready_for(message: impl Into<String>, limit: Duration, code: &'static str) -> Failure {
+/// Does the same as [`not_ready`], until the record has waited for `limit`. It is then rejected for `reason`.
+pub fn not_ready_for(message: impl Into<String>, limit: Duration, reason: Reason) -> Failure {
     let mut failure = not_ready(message);
-    if let Some(source) = &mut failure.source
-        && let Some(mark) = source.downcast_mut::<SuspectedCauseMarker>()
-    {
-        mark.retry_limit = Some(RetryLimit { duration: limit, code });
+    if let Some(mark) = &mut failure.marks.suspicion {
+        mark.retry_limit = Some(RetryLimit { duration: limit, reason });
     }
     failure
 }
@@ -97,8 +94,7 @@ pub fn at_record(mut failure: Failure, record: &Record<'_>) -> Failure {
     // The mark of a database error is not active yet. The writer must confirm the cause of such an error.
     // An ignored error may belong to an earlier call.
     if failure.suspicion().is_some_and(|(_, code)| code != IGNORED_ERROR)
-        && let Some(source) = &mut failure.source
-        && let Some(mark) = source.downcast_mut::<SuspectedCauseMarker>()
+        && let Some(mark) = &mut failure.marks.suspicion
     {
         mark.record = Some((record.topic_partition().clone(), record.offset()));
     }
@@ -121,21 +117,14 @@ pub fn copy_error(error: &SinkError) -> SinkError {
 
 /// Copies a failure with everything that decides how it is handled.
 pub fn copy_failure(failure: &Failure) -> Failure {
-    let copy = Failure {
+    Failure {
         message: failure.message.clone(),
         sql_state: failure.sql_state.clone(),
         data: failure.data.clone(),
         source: None,
         later: failure.later.clone(),
+        marks: failure.marks.clone(),
         ..*failure
-    };
-    let Some(source) = &failure.source else { return copy };
-    if let Some(mark) = source.downcast_ref::<SuspectedCauseMarker>() {
-        copy.with_source(mark.clone())
-    } else if let Some(cause) = source.downcast_ref::<FailureCause>() {
-        copy.with_source(*cause)
-    } else {
-        copy
     }
 }
 
@@ -147,9 +136,9 @@ pub fn is_not_ready(failure: &Failure) -> bool {
 /// Returns whether the error is the verdict of the author's code, and not that of the database.
 pub fn is_rejection(error: &SinkError) -> bool {
     match error {
-        SinkError::Bad(records) => records.iter().any(|bad| bad.reason == Reason::Rejected),
+        SinkError::Bad(records) => records.iter().any(|bad| bad.reason.general() == Reason::Rejected),
         SinkError::Failed(failure) => {
-            failure.data.as_ref().is_some_and(|data| data.reason == Reason::Rejected)
+            failure.data.as_ref().is_some_and(|data| data.reason.general() == Reason::Rejected)
         }
     }
 }
@@ -174,12 +163,14 @@ fn caused_by_a_record(cause: SuspectedCause, code: &str, message: String) -> Fai
 }
 
 /// Treats a query that found no row like a violated foreign key, because the row may still arrive.
-pub fn classify_missing_row(failure: Failure) -> Failure {
+pub fn classify_missing_row(mut failure: Failure) -> Failure {
     if !failure.has_cause(FailureCause::RowNotFound) {
         return failure;
     }
+
+    failure.marks.cause = None;
     let data = DataError { reason: Reason::ForeignKey, table: None, column: None };
-    Failure { class: Class::BadRecord, data: Some(Box::new(data)), source: None, ..failure }
+    Failure { class: Class::BadRecord, data: Some(Box::new(data)), ..failure }
 }
 
 /// Calls a sink and catches its panic. The text of the panic is left out, because it may quote a record.

@@ -5,7 +5,10 @@
 use std::error::Error;
 use std::fmt;
 
+use crate::model::commit_refusal::CommitRefusal;
+pub use crate::model::reason::Reason;
 use crate::model::record::TopicPartition;
+use crate::model::suspicion::Suspicion;
 
 type BoxedError = Box<dyn Error + Send + Sync>;
 
@@ -66,45 +69,44 @@ pub struct Failure {
     /// Whether access to the server or to a file was denied. Such a failure prevents a start, but a running
     /// sink waits for it to be fixed.
     pub refused: bool,
-    /// The underlying error. oncesink also keeps its own marker for the cause of a failure here, so setting
-    /// one replaces the other.
+    /// The underlying error.
     pub source: Option<BoxedError>,
     /// The errors that occurred while cleaning up after this one.
     pub later: Vec<String>,
+    pub(crate) marks: Box<Marks>,
 }
 
-/// Why a call failed, for code that has to act on the reason. It is kept in [`Failure::source`], so that no
-/// decision depends on the wording of a message.
+/// The facts about a failure on which the framework acts, apart from its class.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Marks {
+    pub(crate) cause: Option<FailureCause>,
+    pub(crate) suspicion: Option<Suspicion>,
+    pub(crate) refusal: Option<CommitRefusal>,
+    /// Whether only a change of the code that sent the statement can fix the error, as with a forgotten
+    /// `bind`.
+    is_invalid_statement: bool,
+}
+
+/// Why a call failed, for code that has to act on the reason without reading the message.
 #[doc(hidden)]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum FailureCause {
     /// The configuration file has to be changed.
-    #[error("invalid configuration")]
     Configuration,
     /// A statement named a table that does not exist. Set by databases that have no SQLSTATE for this.
-    #[error("missing table")]
     MissingTable,
     /// The error number that a MySQL or MariaDB server sent.
-    #[error("server error {0}")]
     ErrorNumber(u16),
     /// A query that must return a row returned none.
-    #[error("no row")]
     RowNotFound,
-    /// Only a change of the code that sent the statement can fix the error, as with a forgotten `bind`.
-    #[error("invalid statement")]
-    InvalidStatement,
     /// A connector has continued after one of its statements had failed. It has committed nothing.
-    #[error("ignored error")]
     IgnoredError,
     /// Custom code has ended its transaction, and may have committed rows without their offsets.
-    #[error("stray commit")]
     StrayCommit,
     /// Starting the sink again could damage data, or disturb another process.
-    #[error("an operator must restart the sink")]
     UnsafeToRestart,
     /// A sink that has never run cannot start before the connector that it replaces has stopped.
-    #[error("Kafka Connect is still running")]
     ConnectIsRunning,
 }
 
@@ -125,6 +127,7 @@ impl Failure {
             refused: false,
             source: None,
             later: Vec::new(),
+            marks: Box::default(),
         }
     }
 
@@ -137,13 +140,47 @@ impl Failure {
     /// [`Sink::open`](crate::Sink::open) returns it at startup, the sink is refused. For any other fatal
     /// failure of `open`, such as a missing table, the sink waits.
     pub fn configuration(message: impl Into<String>) -> Self {
-        Self::fatal(message).with_source(FailureCause::Configuration)
+        Self::fatal(message).with_cause(FailureCause::Configuration)
+    }
+
+    /// Changes the class of the failure.
+    #[must_use]
+    pub fn with_class(self, class: Class) -> Self {
+        Self { class, ..self }
+    }
+
+    /// Declares that the session can still be used after a rollback.
+    #[must_use]
+    pub fn with_live_session(self) -> Self {
+        Self { session_alive: true, ..self }
+    }
+
+    /// Sets the cause, and replaces any earlier one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_cause(mut self, cause: FailureCause) -> Self {
+        self.marks.cause = Some(cause);
+        self
     }
 
     /// Returns whether this is the cause of the failure.
     #[doc(hidden)]
     pub fn has_cause(&self, cause: FailureCause) -> bool {
-        self.source.as_ref().and_then(|source| source.downcast_ref::<FailureCause>()) == Some(&cause)
+        self.marks.cause == Some(cause)
+    }
+
+    /// Notes that the statement itself is wrong. That matters only if a custom sink or a handler has sent it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_invalid_statement(mut self) -> Self {
+        self.marks.is_invalid_statement = true;
+        self
+    }
+
+    /// Returns whether the statement itself is wrong.
+    #[doc(hidden)]
+    pub fn is_invalid_statement(&self) -> bool {
+        self.marks.is_invalid_statement
     }
 
     /// Returns whether a statement named a table that does not exist.
@@ -173,8 +210,7 @@ impl Failure {
         self
     }
 
-    /// Sets the underlying error. It replaces any earlier one, including the marker that
-    /// [`Failure::configuration`] sets.
+    /// Sets the underlying error, and replaces any earlier one. The framework treats the failure as before.
     #[must_use]
     pub fn with_source(mut self, source: impl Into<BoxedError>) -> Self {
         self.source = Some(source.into());
@@ -221,139 +257,6 @@ pub enum CommitFailure {
     InDoubt(Failure),
 }
 
-/// Why a record is bad. The list is closed, and each reason has a stable code.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Reason {
-    /// The value is not valid JSON, or does not have the expected shape.
-    InvalidJson,
-    /// Some text is not valid UTF-8.
-    InvalidUtf8,
-    /// The record has no value, and the sink does not accept tombstones.
-    Tombstone,
-    /// A field has no matching column.
-    UnknownField,
-    /// A value's type does not match the column's type.
-    WrongType,
-    /// A string cannot be parsed as a number.
-    NotANumber,
-    /// A string is not a date or time in the expected format.
-    NotATime,
-    /// A number is outside the column's range.
-    OutOfRange,
-    /// The column would lose some digits of the value.
-    Inexact,
-    /// Some text is longer than the column allows.
-    TooLong,
-    /// Some text contains U+0000, which the target cannot store.
-    NullCharacter,
-    /// The value for a NOT NULL column is null.
-    NullInNotNull,
-    /// The field for a NOT NULL column is missing, and nothing else fills the column.
-    MissingField,
-    /// The value for a key column is missing.
-    NoKey,
-    /// The value for a key column is null.
-    NullInKey,
-    /// The record updates a row that does not exist.
-    MissingRow,
-    /// The row violates a unique constraint.
-    Unique,
-    /// The row violates a foreign key.
-    ForeignKey,
-    /// The row violates a check constraint.
-    Check,
-    /// A trigger raised an error.
-    Trigger,
-    /// The server reported some other data error.
-    ServerData,
-    /// The connector rejected the record with [`Record::reject`](crate::Record::reject).
-    Rejected,
-}
-
-impl Reason {
-    /// All reasons.
-    pub const ALL: [Self; 22] = [
-        Self::InvalidJson,
-        Self::InvalidUtf8,
-        Self::Tombstone,
-        Self::UnknownField,
-        Self::WrongType,
-        Self::NotANumber,
-        Self::NotATime,
-        Self::OutOfRange,
-        Self::Inexact,
-        Self::TooLong,
-        Self::NullCharacter,
-        Self::NullInNotNull,
-        Self::MissingField,
-        Self::NoKey,
-        Self::NullInKey,
-        Self::MissingRow,
-        Self::Unique,
-        Self::ForeignKey,
-        Self::Check,
-        Self::Trigger,
-        Self::ServerData,
-        Self::Rejected,
-    ];
-
-    /// Returns the category that is stored with a dead letter. It is `decode` if the payload cannot be read,
-    /// `value` if a field does not fit its column, `constraint` if the row breaks a rule of the target, and
-    /// `mapping` if the fields do not match the columns. It is unrelated to the [`Class`] of a failure.
-    pub const fn class(self) -> &'static str {
-        match self {
-            Self::InvalidJson | Self::InvalidUtf8 | Self::Tombstone | Self::NoKey | Self::NullInKey => {
-                "decode"
-            }
-            Self::WrongType
-            | Self::NotANumber
-            | Self::NotATime
-            | Self::OutOfRange
-            | Self::Inexact
-            | Self::TooLong
-            | Self::NullCharacter
-            | Self::ServerData
-            | Self::Rejected => "value",
-            Self::NullInNotNull
-            | Self::MissingField
-            | Self::MissingRow
-            | Self::Unique
-            | Self::ForeignKey
-            | Self::Check
-            | Self::Trigger => "constraint",
-            Self::UnknownField => "mapping",
-        }
-    }
-
-    /// Returns the code that appears in metrics, logs and dead letters.
-    pub const fn code(self) -> &'static str {
-        match self {
-            Self::InvalidJson => "invalid_json",
-            Self::InvalidUtf8 => "invalid_utf8",
-            Self::Tombstone => "tombstone",
-            Self::UnknownField => "unknown_field",
-            Self::WrongType => "wrong_type",
-            Self::NotANumber => "not_a_number",
-            Self::NotATime => "not_a_time",
-            Self::OutOfRange => "out_of_range",
-            Self::Inexact => "inexact",
-            Self::TooLong => "too_long",
-            Self::NullCharacter => "null_character",
-            Self::NullInNotNull => "null_in_not_null",
-            Self::MissingField => "missing_field",
-            Self::NoKey => "no_key",
-            Self::NullInKey => "null_in_key",
-            Self::MissingRow => "missing_row",
-            Self::Unique => "unique",
-            Self::ForeignKey => "foreign_key",
-            Self::Check => "check",
-            Self::Trigger => "trigger",
-            Self::ServerData => "server_data",
-            Self::Rejected => "rejected",
-        }
-    }
-}
-
 /// A record that cannot be written, and the reason why.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct BadRecord {
@@ -374,47 +277,26 @@ pub struct BadRecord {
 }
 
 impl BadRecord {
-    /// More specific codes than those of [`Reason`]. A record with one of these codes has the paired reason,
-    /// and its message begins with the code.
-    const FINER: [(&'static str, Reason); 4] = [
-        (Self::UNKNOWN_RECORD, Reason::UnknownField),
-        (Self::NO_ID, Reason::NoKey),
-        (Self::UNKNOWN_SCHEMA, Reason::InvalidJson),
-        (Self::INVALID_RECORD, Reason::InvalidJson),
-    ];
-
     /// The code of a record that names a schema which the registry does not have.
-    pub const UNKNOWN_SCHEMA: &'static str = "unknown_schema";
+    pub const UNKNOWN_SCHEMA: &'static str = Reason::UnknownSchema.code();
 
     /// The code of a record whose bytes do not fit their schema or format.
-    pub const INVALID_RECORD: &'static str = "invalid_record";
+    pub const INVALID_RECORD: &'static str = Reason::InvalidRecord.code();
 
     /// The code of a record without the event id that `dedupe` names.
-    pub const NO_ID: &'static str = "no_id";
+    pub const NO_ID: &'static str = Reason::NoId.code();
 
     /// The code of a record that matches no section of the configuration.
-    pub const UNKNOWN_RECORD: &'static str = "unknown_record";
+    pub const UNKNOWN_RECORD: &'static str = Reason::UnknownRecord.code();
 
     /// Iterates over every code that [`BadRecord::code`] can return, except those that handlers define.
     pub fn codes() -> impl Iterator<Item = &'static str> {
-        Reason::ALL.into_iter().map(Reason::code).chain(Self::FINER.map(|(code, _)| code))
-    }
-
-    /// Returns the reason and the message that stand for one of the finer codes, such as
-    /// [`BadRecord::UNKNOWN_SCHEMA`]. [`Reason`] has no variant for it, so such a code begins the message.
-    #[doc(hidden)]
-    pub fn with_finer_code(code: &'static str, message: impl fmt::Display) -> (Reason, String) {
-        let finer = Self::FINER.iter().find(|(known, _)| *known == code);
-        (finer.map_or(Reason::Rejected, |(_, reason)| *reason), format!("{code}: {message}"))
+        Reason::ALL.into_iter().map(Reason::code)
     }
 
     /// Returns the code that appears in metrics, logs and dead letters.
     pub fn code(&self) -> &'static str {
-        let finer = Self::FINER
-            .iter()
-            .find(|(code, reason)| *reason == self.reason && self.message.starts_with(code));
-        let handler_code = || super::rejection_code::find(&self.message);
-        finer.map(|(code, _)| *code).or_else(handler_code).unwrap_or(self.reason.code())
+        self.reason.code()
     }
 }
 
@@ -470,8 +352,6 @@ impl From<Failure> for SinkError {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use super::*;
 
     #[test]
@@ -484,15 +364,27 @@ mod tests {
     }
 
     #[test]
-    fn every_reason_has_a_code_of_its_own_and_one_of_four_classes() {
-        assert!(
-            Reason::ALL.iter().enumerate().all(|(index, reason)| *reason as usize == index),
-            "none is left out"
-        );
-        let codes: BTreeSet<&str> = Reason::ALL.map(Reason::code).into();
-        assert_eq!(codes.len(), Reason::ALL.len());
-        // The dead-letter table accepts no other classes.
-        let classes: BTreeSet<&str> = Reason::ALL.map(Reason::class).into();
-        assert_eq!(classes, BTreeSet::from(["constraint", "decode", "mapping", "value"]));
+    fn a_configuration_error_remains_one_with_a_source() {
+        let failure = Failure::configuration("hook is empty").with_source(fmt::Error);
+
+        assert!(failure.is_configuration_error());
+        assert!(failure.source().is_some_and(|source| source.is::<fmt::Error>()));
+    }
+
+    #[test]
+    fn the_code_of_a_bad_record_does_not_depend_on_its_message() {
+        let bad = |reason, message: &str| BadRecord {
+            place: TopicPartition::new("t", 0),
+            offset: 0,
+            reason,
+            message: message.to_owned(),
+            sql_state: None,
+            table: None,
+            column: None,
+        };
+
+        assert_eq!(bad(Reason::NoKey, "no_id is missing").code(), "no_key");
+        assert_eq!(bad(Reason::NoId, "the header is missing").code(), "no_id");
+        assert_eq!(bad(Reason::custom("over_limit").unwrap(), "too much").code(), "rejected:over_limit");
     }
 }

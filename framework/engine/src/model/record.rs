@@ -140,7 +140,7 @@ impl<'a> Record<'a> {
             place: self.place.clone(),
             offset: self.offset,
             reason,
-            message: message.into(),
+            message: reason.introduce(message.into()),
             sql_state: None,
             table: None,
             column: None,

@@ -1,13 +1,12 @@
 //! The reason codes that a program defines itself, such as `rejected:over_limit`.
 //!
-//! [`BadRecord`] has no field for it, so the code is its message. [`BadRecord::code`] returns a static
-//! string, so each code is kept for the life of the process. Their number is bounded, because their names
-//! are static too.
+//! [`Reason::code`] returns a static string, so each code is kept for the life of the process. Their number
+//! is bounded, because their names are static too.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
-use crate::model::error::BadRecord;
+use crate::model::error::{BadRecord, Reason};
 
 const PREFIX: &str = "rejected:";
 /// With the prefix, a code fits into the 64 characters of its column.
@@ -15,29 +14,37 @@ const NAME_MAX: usize = 48;
 
 static CODES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
 
-impl BadRecord {
-    /// Returns the reason code for a name. A record with the reason `Rejected` has this code if it is the
-    /// record's message.
+/// A reason code that a handler defines, such as `rejected:over_limit`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct RejectionCode(&'static str);
+
+impl RejectionCode {
+    /// Returns the code with its prefix.
+    pub const fn as_str(self) -> &'static str {
+        self.0
+    }
+}
+
+impl Reason {
+    /// Returns the reason whose code is `rejected:NAME`, or explains why the name is invalid.
     #[doc(hidden)]
-    pub fn custom_code(name: &'static str) -> Result<&'static str, String> {
+    pub fn custom(name: &'static str) -> Result<Self, String> {
         let code = format!("{PREFIX}{name}");
-        if !Self::is_code(&code) {
+        if !BadRecord::is_code(&code) {
             return Err(format!(
                 "{name:?} is not a valid rejection code; use 1 to {NAME_MAX} lowercase letters, digits and \
                  underscores, as in \"over_limit\""
             ));
         }
+
         let mut codes = CODES.lock().unwrap_or_else(PoisonError::into_inner);
         let code = codes.get(&*code).copied().unwrap_or_else(|| code.leak());
         codes.insert(code);
-        Ok(code)
+        Ok(Self::Custom(RejectionCode(code)))
     }
+}
 
-    /// Returns whether the record has a code from [`BadRecord::custom_code`].
-    pub(crate) fn has_custom_code(&self) -> bool {
-        find(&self.message).is_some()
-    }
-
+impl BadRecord {
     /// Returns whether the text is one of [`BadRecord::codes`] or has the form of a program's own code.
     #[doc(hidden)]
     pub fn is_code(text: &str) -> bool {
@@ -47,10 +54,4 @@ impl BadRecord {
             None => Self::codes().any(|code| code == text),
         }
     }
-}
-
-/// Returns the program's own code that a message consists of.
-pub(super) fn find(message: &str) -> Option<&'static str> {
-    message.strip_prefix(PREFIX)?;
-    CODES.lock().unwrap_or_else(PoisonError::into_inner).get(message).copied()
 }

@@ -3,13 +3,12 @@
 //! A store cannot tell from such an error whether the server, the size of the batch or one record is at
 //! fault, so it only marks the failure. The mark takes effect when the failure comes from writing records.
 //! Everywhere else the failure keeps its [`Class`](crate::Class) and the server's text, which cannot quote a
-//! record there. The mark is stored as the failure's source.
+//! record there.
 
-use std::error::Error;
 use std::fmt;
 use std::time::Duration;
 
-use crate::model::error::{Failure, FailureCause};
+use crate::model::error::{Failure, FailureCause, Reason};
 use crate::model::record::TopicPartition;
 
 /// What a record may have to do with an error.
@@ -35,92 +34,68 @@ pub enum SuspectedCause {
 #[derive(Clone, Copy)]
 pub(crate) struct RetryLimit {
     pub(crate) duration: Duration,
-    /// The reason code with which the record is rejected after that time.
-    pub(crate) code: &'static str,
+    /// The reason with which the record is rejected after that time.
+    pub(crate) reason: Reason,
 }
 
 #[derive(Clone)]
-pub(super) struct SuspectedCauseMarker {
-    suspicion: SuspectedCause,
+pub(crate) struct Suspicion {
+    cause: SuspectedCause,
     /// The error code, which distinguishes one error from another.
     code: String,
     /// The part of the message that may quote a value, and the text that replaces it.
     redaction: Option<(String, String)>,
     /// Whether the failure came from writing records.
     is_active: bool,
-    /// Stands for [`FailureCause::InvalidStatement`], because a failure has only one source.
-    is_invalid_statement: bool,
     /// The partition and the offset of the record, if a custom sink knows them.
     pub(super) record: Option<(TopicPartition, i64)>,
     pub(super) retry_limit: Option<RetryLimit>,
 }
 
-impl fmt::Debug for SuspectedCauseMarker {
+/// Leaves out the text that may quote a value.
+impl fmt::Debug for Suspicion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?}({})", self.suspicion, self.code)
+        write!(f, "{:?}({})", self.cause, self.code)
     }
 }
-
-impl fmt::Display for SuspectedCauseMarker {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "database error {}", self.code)
-    }
-}
-
-impl Error for SuspectedCauseMarker {}
 
 impl Failure {
     /// Marks a database error that a record may have caused. `code` tells one error from another. If the
     /// message may quote a value, `redacted` replaces it when the error comes from writing records.
     #[doc(hidden)]
     #[must_use]
-    pub fn suspecting(self, suspicion: SuspectedCause, code: &str, redacted: Option<String>) -> Self {
-        let redaction = redacted.map(|redacted| (self.message.clone(), redacted));
-        self.with_source(SuspectedCauseMarker {
-            suspicion,
+    pub fn suspecting(mut self, cause: SuspectedCause, code: &str, redacted: Option<String>) -> Self {
+        self.marks.suspicion = Some(Suspicion {
+            cause,
             code: code.to_owned(),
-            redaction,
+            redaction: redacted.map(|redacted| (self.message.clone(), redacted)),
             is_active: false,
-            is_invalid_statement: false,
             record: None,
             retry_limit: None,
-        })
-    }
-
-    /// Notes that the statement itself is wrong. That matters only if a custom sink or a handler has sent it.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn of_invalid_statement(mut self) -> Self {
-        match self.source.as_mut().and_then(|source| source.downcast_mut::<SuspectedCauseMarker>()) {
-            Some(mark) => mark.is_invalid_statement = true,
-            None => self.source = Some(FailureCause::InvalidStatement.into()),
-        }
+        });
         self
-    }
-
-    /// Returns whether the statement itself is wrong.
-    #[doc(hidden)]
-    pub fn is_invalid_statement(&self) -> bool {
-        let mark = self.source.as_ref().and_then(|source| source.downcast_ref::<SuspectedCauseMarker>());
-        mark.is_some_and(|mark| mark.is_invalid_statement) || self.has_cause(FailureCause::InvalidStatement)
     }
 
     /// Removes the mark, for a statement whose failure must never be blamed on a record.
     #[doc(hidden)]
     #[must_use]
     pub fn without_suspicion(mut self) -> Self {
-        self.source.take_if(|source| source.is::<SuspectedCauseMarker>());
+        self.marks.suspicion = None;
         self
+    }
+
+    /// Declares that a connector has continued after this error. The connector is then at fault instead of a
+    /// record, but the server's text may still quote one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_ignored_error(self) -> Self {
+        self.caused_by_writing().without_suspicion().with_cause(FailureCause::IgnoredError)
     }
 
     /// Declares that the failure came from writing records. This activates the mark and takes the server's
     /// text out of the message.
     pub(crate) fn caused_by_writing(mut self) -> Self {
-        let Some(mark) =
-            self.source.as_mut().and_then(|source| source.downcast_mut::<SuspectedCauseMarker>())
-        else {
-            return self;
-        };
+        let Some(mark) = &mut self.marks.suspicion else { return self };
         mark.is_active = true;
         if let Some((original, redacted)) = mark.redaction.take() {
             match self.message.rfind(&original) {
@@ -134,17 +109,17 @@ impl Failure {
 
     /// Returns whether the failure has a mark, even one that is not active yet.
     pub(crate) fn has_suspicion(&self) -> bool {
-        self.source.as_ref().is_some_and(|source| source.is::<SuspectedCauseMarker>())
+        self.marks.suspicion.is_some()
     }
 
     /// Returns the partition and the offset of the record that a custom sink has named as the cause.
     pub(crate) fn named_record(&self) -> Option<(TopicPartition, i64)> {
-        self.source.as_ref()?.downcast_ref::<SuspectedCauseMarker>()?.record.clone()
+        self.marks.suspicion.as_ref()?.record.clone()
     }
 
     /// Returns how long the record may be retried, and the reason code with which it is then rejected.
     pub(crate) fn retry_limit(&self) -> Option<RetryLimit> {
-        self.source.as_ref()?.downcast_ref::<SuspectedCauseMarker>()?.retry_limit
+        self.marks.suspicion.as_ref()?.retry_limit
     }
 
     /// Returns whether the server has rejected a row for its data, so that no examination is needed.
@@ -156,13 +131,13 @@ impl Failure {
     /// Returns what a record may have to do with this failure, if it came from writing records.
     #[doc(hidden)]
     pub fn suspected_cause(&self) -> Option<SuspectedCause> {
-        Some(self.source.as_ref()?.downcast_ref::<SuspectedCauseMarker>()?.suspicion)
+        Some(self.marks.suspicion.as_ref()?.cause)
     }
 
     /// Returns the suspicion and the error's code if a record may have caused this failure.
     pub(crate) fn suspicion(&self) -> Option<(SuspectedCause, &str)> {
-        let mark = self.source.as_ref()?.downcast_ref::<SuspectedCauseMarker>()?;
-        mark.is_active.then_some((mark.suspicion, mark.code.as_str()))
+        let mark = self.marks.suspicion.as_ref()?;
+        mark.is_active.then_some((mark.cause, mark.code.as_str()))
     }
 }
 
@@ -186,6 +161,14 @@ mod tests {
         assert_eq!(failure.message, "COPY: an internal error");
         assert!(!format!("{failure:?}").contains("secret"));
         assert_eq!(marked().without_suspicion().caused_by_writing().suspicion(), None);
+    }
+
+    #[test]
+    fn a_value_stays_redacted_after_a_source_is_set() {
+        let failure = marked().with_source(fmt::Error).caused_by_writing();
+
+        assert_eq!(failure.message, "COPY: an internal error");
+        assert_eq!(failure.suspicion(), Some((SuspectedCause::Unexplained, "XX000")));
     }
 
     #[test]

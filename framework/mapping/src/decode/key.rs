@@ -103,7 +103,6 @@ mod tests {
     use oncesink_engine::Reason;
 
     use super::*;
-    use crate::decode::error::ErrorCode;
 
     fn read(bytes: &[u8]) -> Result<RecordKey<'_>, RecordError> {
         RecordKey::parse(bytes, &mut DocumentDecoder::new(true, Box::leak(Box::default())))
@@ -121,13 +120,9 @@ mod tests {
             assert!(matches!(read(text.as_bytes()), Ok(RecordKey::Text(found)) if found == text), "{text}");
         }
         for bytes in [r#"{"id":1"#, r#"{"id":1,"id":2}"#] {
-            assert_eq!(
-                read(bytes.as_bytes()).unwrap_err().code,
-                ErrorCode::Reason(Reason::InvalidJson),
-                "{bytes}"
-            );
+            assert_eq!(read(bytes.as_bytes()).unwrap_err().reason, Reason::InvalidJson, "{bytes}");
         }
-        assert_eq!(read(b"\xff").unwrap_err().code, ErrorCode::Reason(Reason::InvalidUtf8));
+        assert_eq!(read(b"\xff").unwrap_err().reason, Reason::InvalidUtf8);
     }
 
     #[test]

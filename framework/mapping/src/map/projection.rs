@@ -222,7 +222,7 @@ mod tests {
             left,
             Some(UnmappedFieldPart::Fields(vec![("a".into(), UnmappedFieldPart::Whole("[1]"))]))
         );
-        assert_eq!(used.unmapped(r#"{"a":{"b":1,"b":2}}"#).unwrap_err().into_parts().0, Reason::InvalidJson);
+        assert_eq!(used.unmapped(r#"{"a":{"b":1,"b":2}}"#).unwrap_err().reason, Reason::InvalidJson);
     }
 
     #[test]

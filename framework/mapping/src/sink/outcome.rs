@@ -73,7 +73,7 @@ impl<T: Table> BatchSummary<T> {
             Err(SinkError::Failed(failure)) if failure.class != Class::BadRecord => Err(failure.into()),
             _ if self.bad_record_may_remove_rows && batch.len() > 1 => {
                 let failure = Failure::new(Class::BadRecord, "a record updates a row that does not exist");
-                Err(Failure { session_alive: true, ..failure }.into())
+                Err(failure.with_live_session().into())
             }
             _ => Err(SinkError::Bad(self.bad_records(batch, self.certain(missing)))),
         }

@@ -57,5 +57,5 @@ pub(super) fn of_own_call<D: Driver>(error: &BoxError) -> Failure {
         return Failure::new(Class::Transient, describe(&**error));
     };
     D::Database::classify_reported(&error)
-        .unwrap_or_else(|| Failure { session_alive: true, ..Failure::new(Class::SickObject, error.message) })
+        .unwrap_or_else(|| Failure::new(Class::SickObject, error.message).with_live_session())
 }

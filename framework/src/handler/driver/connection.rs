@@ -55,7 +55,7 @@ impl<D: Driver> PoolConnection<D> {
                 ),
             ),
         };
-        Err(Failure { class: Class::Transient, ..failure.context("the application's pool") })
+        Err(failure.context("the application's pool").with_class(Class::Transient))
     }
 
     pub(super) fn transaction(&mut self) -> &mut D::Transaction {

@@ -116,9 +116,10 @@ fn names_record(error: &SinkError, record: &Record<'_>) -> bool {
 
 /// Returns the failure for a rejection that did not recur. The writer retries it like any other conflict.
 fn hidden_conflict() -> Failure {
-    let conflict =
+    let mut conflict =
         Failure::new(Class::Transient, "the handler rejected a record because of a concurrent transaction");
-    Failure { sql_state: Some(SERIALIZATION_FAILURE.to_owned()), session_alive: true, ..conflict }
+    conflict.sql_state = Some(SERIALIZATION_FAILURE.to_owned());
+    conflict.with_live_session()
 }
 
 /// Returns the failure for a repetition that has run out of time. The connection is closed, because a

@@ -31,7 +31,7 @@ pub fn failure(how: &str) -> Failure {
         "custom code ended the transaction by itself, with {how}, and may have committed rows without their \
          offsets. Remove that statement, or use a savepoint"
     );
-    Failure::fatal(message).with_source(FailureCause::StrayCommit)
+    Failure::fatal(message).with_cause(FailureCause::StrayCommit)
 }
 
 /// Returns the stored reason for a partition whose transaction had these offsets.
@@ -79,5 +79,5 @@ pub(crate) async fn stop<S: Store>(
         "{place}: {reason}. The database did not store this stop, so check the rows of all partitions before \
          you start the sink again"
     );
-    Err(Failure::fatal(message).with_source(FailureCause::UnsafeToRestart))
+    Err(Failure::fatal(message).with_cause(FailureCause::UnsafeToRestart))
 }

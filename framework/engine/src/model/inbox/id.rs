@@ -115,9 +115,8 @@ impl DedupeOptions {
         hash.update(&[u8::from(record.value().is_none()) | (u8::from(is_composite) << 1)]);
         for path in &self.paths {
             let part = read(path, record).map_err(|flaw| {
-                let message =
-                    format!("{}: {path}, the event id configured in dedupe, {flaw}", BadRecord::NO_ID);
-                Box::new(record.bad_record(Reason::NoKey, message))
+                let message = format!("{path}, the event id configured in dedupe, {flaw}");
+                Box::new(record.bad_record(Reason::NoId, message))
             })?;
             // The length distinguishes ("a", "bc") from ("ab", "c").
             if is_composite {

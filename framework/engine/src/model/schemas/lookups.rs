@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Instant;
 
 use super::{FetchedSchema, RegisteredSchema, SchemaCache, SchemaId, SchemaKey, locked};
-use crate::{BadRecord, Part, Reason, Record};
+use crate::{Part, Reason, Record};
 
 /// Why a record has no usable schema. It applies only to this record in this call, so a sink must not cache
 /// it.
@@ -32,17 +32,9 @@ enum SchemaUnavailableCause {
 }
 
 impl SchemaUnavailable {
-    /// Returns the reason and the message of the bad record. The message begins with the code
-    /// `unknown_schema`, or with `invalid_record` for a schema that encrypts or transforms its records. Put
-    /// nothing in front of it.
+    /// Returns the reason and the message of the bad record. The reason is [`Reason::UnknownSchema`], or
+    /// [`Reason::InvalidRecord`] for a schema that encrypts or transforms its records.
     pub fn refusal(&self) -> (Reason, String) {
-        let (code, message) = self.code_and_message();
-        BadRecord::with_finer_code(code, message)
-    }
-
-    /// Returns the code of the bad record, and its message without that code.
-    #[doc(hidden)]
-    pub fn code_and_message(&self) -> (&'static str, String) {
         let why = match &self.cause {
             SchemaUnavailableCause::NoRegistry => {
                 "but no schema registry is configured. Set url in [schema_registry]"
@@ -54,10 +46,10 @@ impl SchemaUnavailable {
                  schema_registry.url is the producer's registry, and that the login may read the schema's subject"
             }
             SchemaUnavailableCause::Rule(why) => {
-                return (BadRecord::INVALID_RECORD, format!("schema {} {why}", self.id));
+                return (Reason::InvalidRecord, format!("schema {} {why}", self.id));
             }
         };
-        (BadRecord::UNKNOWN_SCHEMA, format!("the record uses schema {}, {why}", self.id))
+        (Reason::UnknownSchema, format!("the record uses schema {}, {why}", self.id))
     }
 }
 

@@ -18,11 +18,11 @@ pub use self::frame::{FramedPayload, SchemaId};
 pub use self::lookups::SchemaUnavailable;
 pub(crate) use self::lookups::{SchemaLookups, UnresolvedSchemas, are_unfetched};
 pub use self::registered::{Language, RegisteredSchema};
-use crate::model::error::{BadRecord, Reason};
+use crate::model::error::Reason;
 
-/// Reason and message of a record whose bytes do not fit their format: the code `invalid_record`.
+/// Returns the reason and the message of a record whose bytes do not fit their format.
 pub fn invalid(why: impl fmt::Display) -> (Reason, String) {
-    BadRecord::with_finer_code(BadRecord::INVALID_RECORD, why)
+    (Reason::InvalidRecord, why.to_string())
 }
 
 pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

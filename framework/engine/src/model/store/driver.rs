@@ -38,7 +38,7 @@ impl Failure {
             sqlx::Error::Database(error) => answered(&**error),
             sqlx::Error::RowNotFound => {
                 let failure = Self::new(Class::StaleCatalog, error.to_string());
-                Self { session_alive: true, ..failure.with_source(FailureCause::RowNotFound) }
+                Self { session_alive: true, ..failure.with_cause(FailureCause::RowNotFound) }
             }
             // Our own call is wrong, or no longer fits the catalog. The session is unaffected.
             error @ (sqlx::Error::TypeNotFound { .. }

@@ -11,6 +11,7 @@ use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use crate::model::error::Reason;
 use crate::model::record::TopicPartition;
 use crate::model::suspicion::RetryLimit;
 use crate::util::back_off;
@@ -23,7 +24,7 @@ pub(crate) struct RetryWaits(Mutex<HashMap<TopicPartition, RetryWait>>);
 struct RetryWait {
     /// The waiting record, and those that had been read when its wait began.
     records: Range<i64>,
-    code: &'static str,
+    reason: Reason,
     waited: Duration,
     last_attempt: Instant,
 }
@@ -34,19 +35,19 @@ impl RetryWaits {
         &self,
         place: &TopicPartition,
         records: Range<i64>,
-        RetryLimit { duration: limit, code }: RetryLimit,
+        RetryLimit { duration: limit, reason }: RetryLimit,
         now: Instant,
     ) -> bool {
         let offset = records.start;
         let applies = |wait: &RetryWait| {
-            let is_shared = wait.waited >= limit && wait.code == code && wait.records.contains(&offset);
+            let is_shared = wait.waited >= limit && wait.reason == reason && wait.records.contains(&offset);
             wait.records.start == offset || is_shared
         };
 
         let mut waits = self.lock();
         let earlier = waits.remove(place).filter(applies);
         let mut wait =
-            earlier.unwrap_or(RetryWait { records, code, waited: Duration::ZERO, last_attempt: now });
+            earlier.unwrap_or(RetryWait { records, reason, waited: Duration::ZERO, last_attempt: now });
         wait.waited += now.saturating_duration_since(wait.last_attempt).min(back_off::MAX);
         wait.last_attempt = now;
 
@@ -103,7 +104,7 @@ mod tests {
                 waits.note_attempt(
                     &place,
                     records,
-                    RetryLimit { duration: Duration::from_secs(8), code },
+                    RetryLimit { duration: Duration::from_secs(8), reason: Reason::custom(code).unwrap() },
                     now
                 ),
                 expected,

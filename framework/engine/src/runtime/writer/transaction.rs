@@ -235,6 +235,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         let written = self.write_rows(sink, tx, event_ids, took).await?;
         self.run_guard(tx, took).await?;
         self.check_counts(&written)
+            .map_err(|failure| Abort::RollBackAndClose(TransactionOutcome::RolledBack(failure)))
     }
 
     /// Advances the stored offset of every partition in the batch, which also locks their offset rows.
@@ -387,7 +388,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         // The connector may have committed a part of the batch, and would do so again after a restart. A
         // stray commit is exempt, because its partitions are stored as stopped.
         if failure.class == Class::Fatal && !failure.has_cause(FailureCause::StrayCommit) {
-            failure = failure.with_source(FailureCause::UnsafeToRestart);
+            failure = failure.without_suspicion().with_cause(FailureCause::UnsafeToRestart);
         }
         Err(Abort::RollBackAndClose(TransactionOutcome::RolledBack(
             self.redact_and_add_phase(CHECKING_TRANSACTION, failure),
@@ -395,14 +396,14 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     }
 
     /// Checks that every record that was read is accounted for, and returns the counts.
-    fn check_counts(&self, written: &Written) -> Result<Vec<TopicCounts>, Abort> {
+    fn check_counts(&self, written: &Written) -> Result<Vec<TopicCounts>, Failure> {
         written.reconcile(&self.batch, self.policy).map_err(|difference| {
             let message = format!(
                 "the record counts do not add up: the connector {:?} {difference}. Its write method must \
                  count each record once",
                 K::kind_on(&self.store)
             );
-            Abort::RollBackAndClose(TransactionOutcome::RolledBack(Failure::fatal(message)))
+            Failure::fatal(message)
         })
     }
 

@@ -174,7 +174,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             Ok(()) => format!("{cause}. The partition has stopped, because {reason}. See: {status}"),
             Err(failure) => format!("{cause}. The partition could not be stopped: {failure}"),
         })
-        .with_source(FailureCause::StrayCommit)
+        .with_cause(FailureCause::StrayCommit)
     }
 
     async fn apply_encoded(

@@ -1,6 +1,6 @@
 //! Deserializes a line of CSV into a struct, whose fields name the values in order.
 
-use oncesink_engine::BadRecord;
+use oncesink_engine::Reason;
 use serde::de::{DeserializeSeed, Deserializer, SeqAccess, Visitor};
 
 use super::deserializer::{Role, ValueDeserializer};
@@ -17,8 +17,7 @@ pub(super) struct CsvDeserializer<'e, 'b> {
 }
 
 fn invalid(message: String) -> TypeError {
-    let (reason, message) = BadRecord::with_finer_code(BadRecord::INVALID_RECORD, message);
-    TypeError::new(reason, message)
+    TypeError::new(Reason::InvalidRecord, message)
 }
 
 impl<'de> Deserializer<'de> for CsvDeserializer<'_, '_> {

@@ -174,7 +174,7 @@ impl PredecessorGroup {
                      times out, by default after 45 s"
                 ));
                 if is_new_sink && self.has_connect().await {
-                    return Err(refusal.with_source(FailureCause::ConnectIsRunning));
+                    return Err(refusal.with_cause(FailureCause::ConnectIsRunning));
                 }
                 Err(refusal)
             }

@@ -79,7 +79,7 @@ impl<S: Store> Supervisor<S> {
                     "two processes have the same group.instance.id, and the other one has fenced this one; give \
                      each process its own id ({reason})"
                 ));
-                SessionEnd::Ended(SinkOutcome::Fatal(failure.with_source(FailureCause::UnsafeToRestart)))
+                SessionEnd::Ended(SinkOutcome::Fatal(failure.with_cause(FailureCause::UnsafeToRestart)))
             }
 
             FatalErrorKind::UnreleasedInstanceId => {

@@ -39,7 +39,7 @@ impl<S: Store> Supervisor<S> {
 
             BackgroundTaskResult::Reached(rows) => self.stop_if_at_end(rows),
             BackgroundTaskResult::OtherProgram(failure) if !self.ending.is_stopping() => {
-                self.stop_as(SinkOutcome::Fatal(failure.with_source(FailureCause::UnsafeToRestart)))
+                self.stop_as(SinkOutcome::Fatal(failure.with_cause(FailureCause::UnsafeToRestart)))
             }
             BackgroundTaskResult::OtherProgram(failure) => tracing::error!("{failure}"),
         }

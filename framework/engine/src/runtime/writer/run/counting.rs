@@ -10,7 +10,7 @@ use crate::Account;
 use crate::clients::schemas::AwaitedSchemas;
 use crate::model::accounting::TopicCounts;
 use crate::model::batch::{Batch, Part};
-use crate::model::error::BadRecord;
+use crate::model::error::{BadRecord, Reason};
 use crate::model::inbox::DedupeOptions;
 use crate::model::record::Record;
 use crate::model::schemas::are_unfetched;
@@ -44,7 +44,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             let first = records.iter().filter(|bad| bad.place == *place).min_by_key(|bad| bad.offset);
             let Some(first) = first else { continue };
 
-            let lacks_schema = first.code() == BadRecord::UNKNOWN_SCHEMA;
+            let lacks_schema = first.reason == Reason::UnknownSchema;
             let schemas = if lacks_schema { AwaitedSchemas::of(&self.settings.schemas, part) } else { None };
             self.send_message(WriterMessage::AwaitsSchemas { place: place.clone(), schemas });
         }

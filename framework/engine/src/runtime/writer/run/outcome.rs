@@ -109,7 +109,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         let read_until = self.state.read_until(&place).unwrap_or(position::after(offset));
         let has_reached_limit =
             self.settings.retry_waits.note_attempt(&place, offset..read_until, limit, Instant::now());
-        has_reached_limit.then(|| record.bad_record(Reason::Rejected, limit.code))
+        has_reached_limit.then(|| record.bad_record(limit.reason, limit.reason.code()))
     }
 
     /// Ends the sink because the task that ran the connector has failed.
@@ -151,7 +151,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
         // A record that cannot be encoded, or has no event id, is bad whatever records precede it.
         let failed_to_encode = !batch.is_encoded();
-        let lack_event_ids = records.iter().all(|bad| bad.code() == BadRecord::NO_ID);
+        let lack_event_ids = records.iter().all(|bad| bad.reason == Reason::NoId);
         if failed_to_encode || lack_event_ids {
             return WriterEvent::Bad { records };
         }

@@ -241,11 +241,11 @@ impl BadRecordStreak {
         let limit = limit?;
         let (mut first, mut next, mut reached) = (None, 0, false);
         for (place, bad) in part.bad_places() {
-            if self.broken_by(place - next, limit) || self.reason != Some(bad.reason) {
+            if self.broken_by(place - next, limit) || self.reason != Some(bad.reason.general()) {
                 if reached {
                     break;
                 }
-                (*self, first) = (Self { reason: Some(bad.reason), ..Self::default() }, None);
+                (*self, first) = (Self { reason: Some(bad.reason.general()), ..Self::default() }, None);
             }
             first.get_or_insert(bad);
             (self.bad, self.read, next) = (self.bad + 1, self.read + 1, place + 1);

@@ -10,7 +10,7 @@
 //! Because a verdict can be retracted, handlers need no savepoints.
 
 use super::*;
-use crate::model::error::BadRecord;
+use crate::model::error::{BadRecord, Reason};
 
 /// The partition and the offset of a record.
 pub(super) type RecordPosition = (TopicPartition, i64);
@@ -66,7 +66,9 @@ impl WriterState {
         }
 
         // A handler's own verdict does not depend on the table definitions that the sink has read.
-        if !transaction.has_reopened_sink && !records.iter().all(BadRecord::has_custom_code) {
+        if !transaction.has_reopened_sink
+            && !records.iter().all(|bad| matches!(bad.reason, Reason::Custom(_)))
+        {
             return self.reopen(transaction, WriterEffect::ReopenSink, effects);
         }
 
