@@ -336,7 +336,10 @@ fn stops_partition(sink: &SinkSection, sample: &TopicSample, bad: &BadRecord) ->
         _ if sample.is_in_dead_letter_range(bad) => false,
         OnBadRecord::Stop => true,
         OnBadRecord::DeadLetter => false,
-        OnBadRecord::Skip => bad.reason == Reason::UnknownSchema && sink.schemas.may_be_hidden(),
+        OnBadRecord::Skip => {
+            !bad.reason.is_skippable()
+                || (bad.reason == Reason::UnknownSchema && sink.schemas.may_be_hidden())
+        }
     }
 }
 

@@ -58,13 +58,17 @@ pub enum Reason {
     UnknownSchema,
     /// The bytes of the record do not fit their schema or format.
     InvalidRecord,
+    /// Nothing reads a field beside the rows, or in an object of which other fields are read.
+    UnreadField,
+    /// The record can be understood in several ways, and no option says which is meant.
+    Ambiguous,
     /// A handler rejected the record with a code of its own.
     Custom(RejectionCode),
 }
 
 impl Reason {
     /// All reasons except [`Reason::Custom`].
-    pub const ALL: [Self; 26] = [
+    pub const ALL: [Self; 28] = [
         Self::InvalidJson,
         Self::InvalidUtf8,
         Self::Tombstone,
@@ -91,7 +95,15 @@ impl Reason {
         Self::NoId,
         Self::UnknownSchema,
         Self::InvalidRecord,
+        Self::UnreadField,
+        Self::Ambiguous,
     ];
+
+    /// Returns whether `on_bad_record = "skip"` drops a record with this reason. Otherwise, the record may be
+    /// valid and only lacks a decision in the configuration, so it stops its partition.
+    pub const fn is_skippable(self) -> bool {
+        !matches!(self, Self::UnreadField | Self::Ambiguous)
+    }
 
     /// Returns the general reason of which this one is a special case, or else this reason.
     pub(crate) const fn general(self) -> Self {
@@ -145,7 +157,7 @@ impl Reason {
             | Self::ForeignKey
             | Self::Check
             | Self::Trigger => "constraint",
-            Self::UnknownField | Self::UnknownRecord => "mapping",
+            Self::UnknownField | Self::UnknownRecord | Self::UnreadField | Self::Ambiguous => "mapping",
         }
     }
 
@@ -178,6 +190,8 @@ impl Reason {
             Self::NoId => "no_id",
             Self::UnknownSchema => "unknown_schema",
             Self::InvalidRecord => "invalid_record",
+            Self::UnreadField => "unread_field",
+            Self::Ambiguous => "ambiguous",
             Self::Custom(code) => code.as_str(),
         }
     }

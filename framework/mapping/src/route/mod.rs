@@ -4,6 +4,7 @@
 //! steps for each mapping that takes it. [`records::RecordReader`] then builds the row of each step.
 
 mod csv_fields;
+mod doubt;
 mod envelopes;
 pub(crate) mod records;
 pub(crate) mod step;

@@ -71,7 +71,9 @@ impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
                 }
             }
             Ok(())
-        })
+        })?;
+
+        self.router.take_doubt().map_or(Ok(()), Err)
     }
 }
 

@@ -4,6 +4,7 @@ use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record};
 
+use super::doubt::Doubt;
 use super::topic::{TableRoute, TopicRoutes};
 use crate::config::{FieldPath, FilterInput, RecordFilter, TruncateAction};
 use crate::decode::debezium::ChangeEvent;
@@ -49,6 +50,7 @@ pub(crate) struct RoutedValue<'i, 'b, T> {
     pub(crate) nth: Option<usize>,
     /// The same parts of the record, as a condition reads them.
     pub(crate) tested: FilterInput<'i, 'b>,
+    pub(crate) doubt: &'i Doubt,
 }
 
 /// One action of one table mapping for a value, such as writing a row.

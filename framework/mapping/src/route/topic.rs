@@ -21,6 +21,7 @@ use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record};
 
+use super::doubt::Doubt;
 use super::envelopes::EnvelopeChoice;
 use super::step::{RecordResult, RoutedValue, RowAction, RowStep};
 use crate::config::{CsvFields, FieldPath, FilterInput, RecordFilter};
@@ -318,6 +319,7 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
     has_delete_conditions: bool,
     /// The indices of the mappings that take the current value, in the order of their steps.
     matched: Vec<usize>,
+    doubt: Doubt,
 }
 
 impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
@@ -343,6 +345,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             csv: topic.csv_fields(arena).map(Rc::new),
             has_delete_conditions: topic.mappings().any(|mapping| mapping.section.delete_when.is_some()),
             matched: Vec::new(),
+            doubt: Doubt::default(),
         }
     }
 
@@ -356,6 +359,12 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         self.route_values(record, &mut |input| input.for_each_step(on_step))
     }
 
+    /// Returns the doubt that makes the last record bad, if it had no error.
+    #[inline]
+    pub(crate) fn take_doubt(&mut self) -> Option<Box<BadRecord>> {
+        self.doubt.take()
+    }
+
     /// Calls `on_value` with each value of a record, even if no mapping takes it. Stops at the first error.
     #[inline]
     pub(crate) fn route_values(
@@ -363,6 +372,8 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         record: &Record<'b>,
         on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
+        self.doubt.take();
+
         // An unreadable key is an error only for the mappings and conditions that need it.
         let key = self.decode_key(record);
         let decoded = self.decode_value(record);
@@ -412,6 +423,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             key,
             nth: None,
             tested,
+            doubt: &self.doubt,
         };
 
         for (section, route) in topic.sections.iter().enumerate() {
@@ -515,6 +527,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             key,
             nth,
             tested: input,
+            doubt: &self.doubt,
         })
     }
 

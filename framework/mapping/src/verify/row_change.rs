@@ -158,6 +158,9 @@ pub struct RecordChanges {
     /// Whether the mappings reject fields that have no column. The changes then have the other fields,
     /// because the columns may have been dropped or renamed after the record was written.
     pub has_unknown_fields: bool,
+    /// The reason, if the record is bad only until the configuration decides about it. Such a record is
+    /// never skipped, but it may have been written before the rule or the mapping existed.
+    pub doubt: Option<Reason>,
 }
 
 impl<T: Table> TopicMappings<T> {
@@ -226,6 +229,9 @@ impl<T: Table> TopicMappings<T> {
 
             if let Err(bad) = routed {
                 (found.rejection, found.is_incomplete) = (Some(bad.code()), true);
+            }
+            if found.rejection.is_none() && !found.has_unknown_fields {
+                found.doubt = router.take_doubt().map(|bad| bad.reason);
             }
             all.push(found);
         }

@@ -58,7 +58,7 @@ pub(crate) fn apply_records<T: Table>(
     let mut keys = keys.into_iter();
     let mut appended = Vec::from_iter(tables.iter().map(|_| Vec::new()));
     let skips = tables.iter().any(|table| table.skips_bad_records);
-    for ReplayedRecord { record, mut how_written, gaps, found } in records {
+    for ReplayedRecord { record, mut how_written, gaps, mut found } in records {
         let keys = keys.by_ref().take(found.changes.len());
         let id = RecordId { source: source.index, offset: record.offset() };
 
@@ -73,6 +73,16 @@ pub(crate) fn apply_records<T: Table>(
                 tables[change.table].note_unwritten(storage, change, id, UnwrittenKind::Pending)?;
             }
             continue;
+        }
+
+        // An unread field changes no row, but the rows of an ambiguous record are unknown.
+        match found.doubt {
+            Some(Reason::UnreadField) => found.has_unknown_fields = true,
+            Some(reason) => {
+                (found.rejection, found.is_incomplete) = (Some(reason.code()), found.changes.is_empty());
+                found.changes.iter_mut().for_each(|change| change.action = ChangeAction::Unknown);
+            }
+            None => {}
         }
 
         if let Some(code) = found.rejection {
@@ -126,13 +136,14 @@ fn note_rejection_before_takeover<T: Table>(
 ) {
     // The predecessor may have skipped a committed record too. If it has not, its row is reported as extra.
     let is_committed = how_written.doubt.is_none();
-    if skips && is_committed {
+    if skips && is_committed && found.doubt.is_none() {
         return;
     }
 
     // The column for a field of an uncommitted record may still be added, unless the sink would skip the record.
     let lacks_column = found.has_unknown_fields && (is_committed || skips);
-    let Some(code) = found.rejection.or(lacks_column.then(|| Reason::UnknownField.code())) else { return };
+    let reason = found.doubt.filter(|_| is_committed).or(lacks_column.then_some(Reason::UnknownField));
+    let Some(code) = found.rejection.or(reason.map(Reason::code)) else { return };
 
     // A rejected record explains a limited number of rows, whether or not it is committed.
     how_written.doubt = None;

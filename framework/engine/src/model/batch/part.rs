@@ -136,6 +136,14 @@ impl Part {
         }
     }
 
+    /// Returns the policy that applies to a bad record, given the sink's policy.
+    pub(crate) fn policy_for(&self, bad: &BadRecord, policy: OnBadRecord) -> OnBadRecord {
+        match self.policy_at(bad.offset, policy) {
+            OnBadRecord::Skip if !bad.reason.is_skippable() => OnBadRecord::Stop,
+            policy => policy,
+        }
+    }
+
     /// Has the bad records before this offset saved as dead letters, whatever the sink's policy is.
     pub(crate) fn set_dead_letter_until(&mut self, offset: i64) {
         self.dead_letter_until = offset;

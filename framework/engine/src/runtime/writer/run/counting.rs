@@ -31,7 +31,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     fn stopping_records(&self, batch: &Batch, records: &[BadRecord]) -> Vec<BadRecord> {
         let first_of = |part: &Part| {
             let own = records.iter().filter(|bad| bad.place == *part.topic_partition());
-            own.filter(|bad| part.policy_at(bad.offset, self.settings.policy) == OnBadRecord::Stop)
+            own.filter(|bad| part.policy_for(bad, self.settings.policy) == OnBadRecord::Stop)
                 .min_by_key(|bad| bad.offset)
         };
         batch.parts().iter().filter_map(first_of).cloned().collect()

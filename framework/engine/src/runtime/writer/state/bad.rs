@@ -134,7 +134,7 @@ impl WriterState {
                 );
             }
 
-            match claimed.part.policy_at(offset, self.policy) {
+            match claimed.part.policy_for(&bad, self.policy) {
                 OnBadRecord::Stop if self.policy == OnBadRecord::Skip => {
                     let message =
                         format!("{}. The record is not skipped, because it may be valid", bad.message);

@@ -54,7 +54,7 @@ impl WriterState {
     ) {
         let first_record = transaction.first_record();
         let must_come_first = |bad: &&BadRecord| {
-            let stops = |part: &Part| part.policy_at(bad.offset, self.policy) == OnBadRecord::Stop;
+            let stops = |part: &Part| part.policy_for(bad, self.policy) == OnBadRecord::Stop;
             transaction.part_with(bad).is_some_and(|part| may_have_more || stops(part))
         };
         let later = records.iter().filter(must_come_first).map(position);
