@@ -186,13 +186,7 @@ impl<'b> RowEncoder<'_, '_, 'b> {
 
         let mut all = Vec::new();
         if mapping.takes_all_fields {
-            let wanted = |name: &str| {
-                mapping
-                    .excluded
-                    .iter()
-                    .chain(mapping.fields.iter().map(|(name, _)| name))
-                    .all(|own| own != name)
-            };
+            let wanted = |name: &str| mapping.fields.iter().all(|(own, _)| own != name);
             all = self.row.fields(wanted).map_err(|fault| self.bad(fault.reason, &fault.what))?;
             found.is_partial |= all.iter().any(|(_, value)| *value == Extracted::Missing);
         }

@@ -148,7 +148,7 @@ impl Sink<EntryStore<Redis>> for RedisSink {
         for place in account.places.iter_mut().filter(|place| !place.column.is_empty()) {
             place.option = Some(place.column.clone());
         }
-        if self.writing(topic).any(|mapping| mapping.takes_all_fields && mapping.excluded.is_empty()) {
+        if self.writing(topic).any(|mapping| mapping.takes_all_fields && !mapping.has_exclusions) {
             account.fields = account.fields.map(|(_, all)| (all, all));
         }
         Some(account)

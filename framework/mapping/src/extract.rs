@@ -13,12 +13,14 @@ use oncesink_engine::{Account, BadRecord, Failure, Reason, Record};
 
 use self::times::TimeOutput;
 use crate::batch::encode::TopicMappings;
+use crate::config::exclusions::Root;
 use crate::config::{TableMappingSection, WriteMode, check_compatible};
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, no_non_finite};
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
 use crate::decode::object::FieldValue;
 use crate::dialect::capability::Class;
+use crate::map::excluded::Cutter;
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
 use crate::map::source::ColumnSource;
@@ -135,6 +137,7 @@ impl<T: Table> Mapping<T> {
         self.is_selection()
             && !section.is_debezium
             && section.rows.is_none()
+            && self.cuts.is_empty()
             && sources.all(|source| source.is_outside_value() || *source == whole)
     }
 
@@ -307,8 +310,8 @@ impl<'b> ExtractedRow<'_, 'b> {
         self.bytes_of(cell, converter)
     }
 
-    /// Returns the top-level fields of the row whose names `wanted` accepts. A field that Debezium has
-    /// replaced with its placeholder is [`Extracted::Missing`].
+    /// Returns the top-level fields of the row whose names `wanted` accepts, without the excluded ones. A field
+    /// that Debezium has replaced with its placeholder is [`Extracted::Missing`].
     pub fn fields(
         &self,
         wanted: impl Fn(&str) -> bool,
@@ -327,7 +330,10 @@ impl<'b> ExtractedRow<'_, 'b> {
             false => ValueProducerKind::Generic,
         };
         let describes_event = |name: &str| self.step.is_at_top() && mapping.section.is_event_field(name);
-        let members = members.into_iter().filter(|(name, _)| wanted(name) && !describes_event(name));
+        let exclusion = |path: &[Cow<'_, str>]| mapping.section.excluded.at(Root::Row, path);
+        let members = members.into_iter().filter(|(name, _)| {
+            wanted(name) && !describes_event(name) && !exclusion(std::slice::from_ref(name)).is_excluded
+        });
 
         let extract = |(name, raw): (Cow<'b, str>, &'b str)| {
             let schema = schema.and_then(|schema| schema.field(&name));
@@ -335,7 +341,12 @@ impl<'b> ExtractedRow<'_, 'b> {
             if mapping.is_omission_placeholder(&field.value, arena) {
                 return Ok((name, Extracted::Missing));
             }
-            match self.bytes_of(converter.convert(&field, ConversionContext { source, arena }), converter) {
+
+            let mut cell = converter.convert(&field, ConversionContext { source, arena });
+            if exclusion(std::slice::from_ref(&name)).is_above {
+                cell = Cutter::new(vec![name.clone()], &exclusion).value(cell, arena);
+            }
+            match self.bytes_of(cell, converter) {
                 Ok(value) => Ok((name, value)),
                 Err(ConversionError { reason, what }) => {
                     Err(ConversionError::new(reason, format!("field {} is {what}", names::field(&name))))

@@ -24,7 +24,7 @@ pub(crate) struct OperationMapping {
     /// The name and the index of each entry of `fields`.
     pub(crate) fields: Vec<(String, usize)>,
     pub(crate) takes_all_fields: bool,
-    pub(crate) excluded: Vec<String>,
+    pub(crate) has_exclusions: bool,
     pub(crate) max_length: Option<u32>,
     pub(crate) expiry_ms: Option<u64>,
     /// The index of the record's time to live, in seconds.
@@ -61,7 +61,7 @@ impl ValueList {
             Value::Number(_) | Value::Bool(_) => Map::from_iter([("constant".to_owned(), source.clone())]),
             _ => Map::from_iter([("from".to_owned(), source.clone())]),
         };
-        const KNOWN: [&str; 6] = ["from", "as", "constant", "join", "coalesce", "optional"];
+        const KNOWN: [&str; 7] = ["from", "as", "constant", "join", "coalesce", "optional", "keep"];
         if let Some(unknown) = options.keys().find(|option| !KNOWN.contains(&option.as_str())) {
             return Err(format!("{name}: unknown option {unknown:?}; expected one of: {}", KNOWN.join(", ")));
         }
@@ -208,7 +208,7 @@ impl OperationMapping {
             operand,
             fields,
             takes_all_fields: options.takes_all_fields(),
-            excluded: options.exclude.clone(),
+            has_exclusions: !options.exclude.is_empty(),
             max_length: options.max_length,
             expiry_ms: options.expire.as_deref().map(expiry_ms).transpose()?,
             expire_seconds,
@@ -283,6 +283,7 @@ fn table_mapping(
     if options.command != Command::Skip {
         mapping["columns"] = columns.into();
         mapping["by_name"] = false.into();
+        mapping["exclude"] = options.exclude.clone().into();
         mapping["unknown_fields"] = "ignore".into();
         mapping["delete"] = if deletes { "tombstone" } else { "none" }.into();
         if options.command.accumulates() {

@@ -193,7 +193,7 @@ impl OperationOptions {
             ("amount", self.amount.is_some(), is(&[Incrby, Hincrby, Zincrby]), None),
             ("fields", !self.fields.is_empty(), is(&[Hset, Xadd]), None),
             ("all_fields", self.all_fields.is_some(), is(&[Hset, Xadd]), None),
-            ("exclude", !self.exclude.is_empty(), is(&[Hset, Xadd]), None),
+            ("exclude", !self.exclude.is_empty(), is(&[Set, Hset, Xadd]) || self.rows.is_some(), None),
             ("max_length", self.max_length.is_some(), command == Xadd, None),
             ("expire", self.expire.is_some(), !is(&[Del, Skip]), None),
             ("expire_seconds", self.expire_seconds.is_some(), !is(&[Del, Skip]), None),
@@ -239,10 +239,6 @@ impl OperationOptions {
             (
                 self.all_fields == Some(false) && self.fields.is_empty(),
                 "all_fields = false needs fields, as in fields.name = \"value.name\"",
-            ),
-            (
-                !self.exclude.is_empty() && !self.takes_all_fields(),
-                "exclude has no effect unless all fields are written; remove it, or set all_fields = true",
             ),
             (
                 self.expire_seconds.is_some() && self.expire_at.is_some(),

@@ -35,6 +35,8 @@ pub(crate) struct ColumnOptions {
     pub(crate) add: bool,
     /// Whether a record that lacks the field gives NULL. It overrides the option of the table mapping.
     pub(crate) optional: Option<bool>,
+    /// The entries of `exclude` whose fields this column stores nevertheless.
+    pub(crate) keep: Vec<String>,
     /// Overrides the option `round` of the table mapping.
     pub(crate) round: Option<bool>,
     pub(crate) time_format: Option<TimeFormat>,
@@ -180,6 +182,7 @@ enum ColumnOptionName {
     TimestampConverter,
     PadTo,
     Labels,
+    Keep,
 }
 
 #[derive(Deserialize)]
@@ -241,6 +244,7 @@ impl<'de> Visitor<'de> for ColumnVisitor {
                 ColumnOptionName::TimeFormat => keys.time_format = Some(map.next_value()?),
                 ColumnOptionName::Sql => keys.sql = Some(map.next_value()?),
                 ColumnOptionName::PadTo => pad_to = Some(map.next_value()?),
+                ColumnOptionName::Keep => keys.keep = map.next_value()?,
                 ColumnOptionName::Labels => keys.labels = map.next_value()?,
             }
         }

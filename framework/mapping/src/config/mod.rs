@@ -6,6 +6,7 @@
 mod column;
 mod condition;
 mod events;
+pub(crate) mod exclusions;
 mod field_path;
 mod format;
 pub(crate) mod naming;

@@ -7,6 +7,7 @@ use oncesink_engine::config::Located;
 use serde::Deserialize;
 
 use super::events::ChangeEventOptions;
+use super::exclusions::Exclusions;
 use super::raw_section::RawSection;
 use super::table_config::{ColumnConfig, TableConfig, TombstoneAction, UnknownFields};
 use super::{ColumnOptions, RecordFilter};
@@ -81,8 +82,8 @@ pub struct TableMappingSection {
     pub(crate) adds_columns: bool,
     /// `names`: how fields are matched to columns.
     pub(crate) naming: FieldNaming,
-    /// `exclude`: the fields of a row that are not written by name.
-    pub(crate) excluded: Vec<String>,
+    /// `exclude`: the fields that are not stored.
+    pub(crate) excluded: Exclusions,
     /// The entries of `rename_topic`.
     pub(crate) routers: Vec<RegexRouter>,
     /// `ignore_key_fields`, as paths within the record key.

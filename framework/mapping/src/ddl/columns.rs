@@ -6,6 +6,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use crate::config::exclusions::Root;
 use oncesink_engine::internal::names;
 
 use super::sql::{NewColumn, TableLayout};
@@ -130,7 +131,7 @@ impl<'s> ColumnTypeEvidence<'s> {
         let mut columns = Vec::new();
         for _ in 0..=COLUMNS_MAX {
             let Some((used, name, nodes, depth)) = waiting.pop() else { return Ok(columns) };
-            let is_excluded = self.section.excluded.contains(&name);
+            let is_excluded = self.section.excluded.at(Root::Row, &[name.as_str().into()]).is_excluded;
             if !is_name(&name) || is_excluded || there(&name) || self.covers(used, &nodes) {
                 continue;
             }

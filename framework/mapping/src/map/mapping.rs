@@ -16,6 +16,7 @@ use super::matcher::NameMatcher;
 use super::projection::{Coverage, Projection, UnmappedFields, paths};
 use super::source::ColumnSource;
 use crate::batch::merge::MergeRules;
+use crate::config::exclusions::Exclusions;
 use crate::config::table_config::{TableConfig, TombstoneAction, UnknownFields};
 use crate::config::{FieldPath, TableMappingSection, WriteMode};
 use crate::convert::ColumnConverter;
@@ -60,6 +61,8 @@ pub struct Mapping<T> {
     /// The columns that become null if their field path leads through a null. A group is one column, or the
     /// parameters of one expression.
     pub(crate) null_groups: Vec<Range<usize>>,
+    /// The columns whose values can contain excluded fields, each with the fields to cut out.
+    pub(crate) cuts: Vec<(usize, Exclusions)>,
     /// The parts that the mapping reads of the value that surrounds its rows.
     pub(crate) outer_projection: Projection,
     /// Whether any column reads the record's key.
@@ -149,6 +152,7 @@ impl<T: Table> Mapping<T> {
         }
         mapping.check_sources()?;
 
+        mapping.choose_cut_columns()?;
         mapping.apply_value_options()?;
         mapping.takes_delete_key_from_before = mapping.tombstones == TombstonePolicy::Delete
             && mapping
@@ -207,6 +211,7 @@ impl<T: Table> Mapping<T> {
             optional: Vec::new(),
             covered_by_optional: Vec::new(),
             null_groups: Vec::new(),
+            cuts: Vec::new(),
             outer_projection: Projection::default(),
             section: section.clone(),
             merge: MergeRules::default(),

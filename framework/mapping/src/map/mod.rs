@@ -5,6 +5,7 @@
 
 pub(crate) mod collected;
 mod declared_fields;
+pub(crate) mod excluded;
 pub(crate) mod flatten;
 mod flattened;
 pub(crate) mod key_advice;

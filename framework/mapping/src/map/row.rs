@@ -144,6 +144,7 @@ impl<'b> RowBuilder<'b> {
         // Turn the fields into cells.
         self.fill_cells(step)?;
         if is_write {
+            self.cut_excluded_fields(step);
             self.complete_written_row(step).map_err(reject)?;
         }
         if mapping.section.removes_null_characters {

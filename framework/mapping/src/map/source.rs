@@ -101,8 +101,9 @@ impl<T: Table> Mapping<T> {
 
         let mut used: BTreeMap<usize, Projection> = BTreeMap::new();
         let mut named_slots = Vec::new();
-        let is_excluded =
-            |column: &str| section.excluded.iter().any(|field| section.naming.matches(field, column));
+        let is_excluded = |column: &str| {
+            section.excluded.field_names.iter().any(|field| section.naming.matches(field, column))
+        };
         for (index, column) in table.columns().iter().enumerate() {
             let named = written.get(&index);
             let is_key = self.key.contains(&index);
@@ -125,7 +126,7 @@ impl<T: Table> Mapping<T> {
                     self.outer_keys.push(index);
                     ColumnSource::Value(vec![column.name.clone()])
                 }
-                None if !is_key && is_excluded(&column.name) => continue,
+                None if !is_key && !self.is_statement() && is_excluded(&column.name) => continue,
                 // A field with the name of a column is never unknown, even if it is not written. `key_from`
                 // applies to the key columns even with `by_name = false`.
                 _ if by_name || named.is_some() || is_key => {
@@ -138,7 +139,7 @@ impl<T: Table> Mapping<T> {
         }
 
         // An excluded field gets a slot, so that it does not count as unknown.
-        for field in &section.excluded {
+        for field in &section.excluded.field_names {
             used.entry(self.slot_of(field)).or_default().add(&[]);
         }
         self.prepare_name_matching(section, named_slots, gone);

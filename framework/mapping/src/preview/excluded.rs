@@ -2,8 +2,12 @@
 //!
 //! Any text can be the name of a field, so only records can show that an entry is mistaken.
 
+use std::borrow::Cow;
+
 use oncesink_engine::internal::names;
 
+use crate::config::FieldPath;
+use crate::config::exclusions::{Exclusions, Root};
 use crate::decode::json_merge::object;
 use crate::map::mapping::Mapping;
 use crate::map::messages::NamedWarning;
@@ -12,7 +16,7 @@ use crate::table::column::Table;
 /// The number of levels of nesting that are searched.
 const DEPTH_MAX: usize = 8;
 
-/// Returns a named warning for each entry that matches no field of these rows, but resembles a field or a path.
+/// Returns a named warning for each entry that matches no field of these rows, but resembles one.
 pub(super) fn warnings<'r, T: Table>(
     mapping: &Mapping<T>,
     rows: impl Iterator<Item = &'r str>,
@@ -27,32 +31,24 @@ pub(super) fn warnings<'r, T: Table>(
     paths.sort_unstable();
     paths.dedup();
 
-    let name_of = |path: &[String]| match path {
-        [name] => Some(name.clone()),
-        _ => Some(path.join(section.flatten.as_ref()?)),
+    let is_named = |excluded: &Exclusions, path: &[String]| {
+        excluded.at(Root::Row, &Vec::from_iter(path.iter().map(Cow::from))).is_excluded
     };
-    let is_excluded = |path: &[String]| name_of(path).is_some_and(|name| section.excluded.contains(&name));
     let warning = |entry: &String| {
-        if paths.is_empty() || paths.iter().any(|path| name_of(path).as_ref() == Some(entry)) {
+        let unprefixed = entry.strip_prefix("value.").or(entry.strip_prefix("row.")).unwrap_or(entry);
+        let mut similar = paths.iter().filter(|path| letters(&path.concat()) == letters(unprefixed));
+        if similar.clone().any(|path| is_named(&section.excluded, path)) {
             return None;
         }
 
-        let unprefixed = entry.strip_prefix("value.").unwrap_or(entry);
-        let spelled = Vec::from_iter(unprefixed.split('.').map(str::to_owned));
-        let similar = paths.iter().find(|path| letters(&path.concat()) == letters(unprefixed));
-        let meant = similar.or(entry.contains('.').then_some(&spelled)).filter(|path| !is_excluded(path))?;
-        let fix = match name_of(meant) {
-            Some(name) => format!("write {}", names::field(&name)),
-            None => format!("set flatten = \"_\" and write {}", names::field(&meant.join("_"))),
-        };
+        let meant = FieldPath::Row(similar.next()?.clone()).to_string();
         let text = format!(
-            "exclude: {entry:?} matches no sampled field, because an entry is an exact name and not a field path. \
-             To exclude {}, {fix}",
-            names::kept(&meant.join("."))
+            "exclude: {entry:?} matches no sampled field, but resembles one. To exclude that field, write {}",
+            names::field(&meant)
         );
         Some(NamedWarning { name: format!("exclude {entry}"), text })
     };
-    section.excluded.iter().filter_map(warning).collect()
+    section.excluded.entries.iter().filter_map(warning).collect()
 }
 
 fn add_paths(parent: &[String], raw: &str, paths: &mut Vec<Vec<String>>) {

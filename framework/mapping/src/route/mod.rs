@@ -6,6 +6,7 @@
 mod csv_fields;
 mod doubt;
 mod envelopes;
+mod excluded;
 pub(crate) mod records;
 pub(crate) mod step;
 pub(crate) mod topic;

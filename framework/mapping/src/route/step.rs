@@ -14,6 +14,7 @@ use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::schema::Schema;
 use crate::dialect::types::{ColumnType, KEY_LENGTH};
+use crate::map::excluded::Cutter;
 use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
 use crate::map::projection::{self, Projection};
 use crate::map::source::ColumnSource;
@@ -263,7 +264,12 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         let outer = self.outer_projection().filter(|_| may_be_lost);
         let mut unmapped =
             outer.and_then(|outer| outer.unmapped_of(value.members().ok()?).ok()).unwrap_or_default();
-        unmapped.retain(|(name, _)| !self.excludes(name));
+        let cut = Cutter::new(Vec::new(), &|path| self.exclusion(path)).unmapped(
+            &mut unmapped,
+            false,
+            value.arena(),
+        );
+        cut.map_err(|fault| mapping.bad_record(self.record, fault.reason, fault.what.into(), None))?;
         if unmapped.is_empty() {
             return Ok(());
         }
@@ -294,11 +300,6 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
 
     pub(crate) fn has_rows(&self) -> bool {
         self.mappings().any(|(_, mapping)| self.has_rows_for(mapping))
-    }
-
-    /// Returns whether the option `exclude` of any mapping names a top-level field of the value.
-    pub(crate) fn excludes(&self, field: &str) -> bool {
-        self.mappings().any(|(_, mapping)| mapping.section.excluded.iter().any(|name| name == field))
     }
 
     pub(super) fn has_parent(&self) -> bool {

@@ -124,6 +124,16 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
 
     /// Returns how much of the current field is read. A condition reads nothing below its own path.
     fn coverage(&self) -> Coverage {
+        let input = self.step.input;
+        let exclusion = if self.begins_at_value() {
+            input.exclusion(&self.path)
+        } else {
+            self.step.exclusion(&self.path)
+        };
+        if exclusion.is_excluded {
+            return Coverage::All;
+        }
+
         let mut most = Coverage::None;
         for (_, mapping) in self.step.input.mappings() {
             match self.coverage_by(mapping, &self.path) {
@@ -143,8 +153,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
             return in_row;
         }
 
-        let excluded = mapping.section.excluded.iter().map(String::as_str);
-        let is_named = excluded.chain(self.step.input.outer_keys(mapping)).any(|name| name == path[0]);
+        let is_named = self.step.input.outer_keys(mapping).any(|name| name == path[0]);
         if is_named { Coverage::All } else { in_row.max(mapping.outer_projection.coverage(path)) }
     }
 

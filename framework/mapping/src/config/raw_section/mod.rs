@@ -9,6 +9,7 @@ use serde::Deserialize;
 use serde::de::value::{Error, StrDeserializer};
 
 use super::events::{ChangeEventOptions, DeleteEventAction, FlattenedRecordOption};
+use super::exclusions::Exclusions;
 use super::format::ValueFormat;
 use super::table_config::{KeyFrom, TableConfig, TombstoneAction, UnknownFields, rules};
 use super::{ColumnOptions, FieldPath, RecordFilter};
@@ -247,6 +248,13 @@ impl TryFrom<RawSection> for TableMappingSection {
         let text = written.text()?;
         let (delete, soft) = tombstone_action(written.delete, is_debezium, mode);
         let rows = written.rows.map(rows_path).transpose()?;
+        let excluded = Exclusions::new(
+            written.exclude,
+            rows.as_deref(),
+            is_debezium,
+            written.flatten.clone(),
+            written.names,
+        );
         let ignored_key_fields =
             written.ignore_key_fields.iter().map(|field| key_field_path(field)).collect::<Result<_, _>>()?;
         let merges_unknown_fields = matches!(written.unknown_fields, Some(UnknownFieldsOption::Merge(_)));
@@ -309,7 +317,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             is_read_only: false,
             adds_columns,
             naming: written.names,
-            excluded: written.exclude,
+            excluded,
             routers: written.rename_topic,
             ignored_key_fields,
             pattern: None,

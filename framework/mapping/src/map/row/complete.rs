@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use oncesink_engine::Reason;
 
 use super::{RowBuilder, updates_by_key};
+use crate::config::exclusions::Root;
 use crate::convert::ConversionContext;
 use crate::decode::debezium::is_unavailable;
 use crate::decode::error::RecordError;
@@ -53,6 +54,19 @@ impl<'b> RowBuilder<'b> {
         Ok(())
     }
 
+    /// Cuts the excluded fields out of the cells. For a list of field paths, that has happened already.
+    #[inline]
+    pub(super) fn cut_excluded_fields<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+        let mapping = step.mapping;
+        for (column, _) in &mapping.cuts {
+            if let (Some(cell), Some(source)) = (self.cells[*column], &mapping.sources[*column])
+                && (step.is_first_row() || source.is_in_row())
+            {
+                self.cells[*column] = Some(mapping.cut_cell(*column, source, cell, self.arena));
+            }
+        }
+    }
+
     /// Sets the missing amount for a sum column to zero, and a missing optional column to null.
     #[inline]
     fn fill_missing_cells<T: Table>(&mut self, mapping: &Mapping<T>) {
@@ -92,10 +106,11 @@ impl<'b> RowBuilder<'b> {
         Ok(())
     }
 
-    /// Removes from the unmapped fields those that something else uses, such as another table mapping. Then
-    /// appends the unmapped outer fields.
+    /// Removes from the unmapped fields those that something else uses, such as another table mapping, and
+    /// the excluded ones. Then appends the unmapped outer fields.
     fn collect_unmapped<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
         self.fields.unmapped.retain(|(name, _)| !step.is_field_used_elsewhere(name));
+        step.remove_excluded(Root::Row, &mut self.fields.unmapped)?;
         if !checks_outer_fields(step.mapping) {
             return Ok(());
         }
@@ -106,11 +121,7 @@ impl<'b> RowBuilder<'b> {
                 Some(used_fields) => used_fields.unmapped_of(value.members()?)?,
                 None => Vec::new(),
             };
-
-            // A column for unknown fields still receives an outer field that `exclude` names.
-            if step.mapping.is_strict() {
-                self.outer_unmapped.retain(|(name, _)| !step.input.excludes(name));
-            }
+            step.remove_excluded(Root::Value, &mut self.outer_unmapped)?;
         }
 
         let outer =

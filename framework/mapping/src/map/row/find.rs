@@ -335,6 +335,7 @@ impl<'b> RowBuilder<'b> {
                     Some(lookup) => lookup.value,
                     None => {
                         let found = self.find_cell(step, column, source)?;
+                        let found = found.map(|cell| step.mapping.cut_cell(column, source, cell, self.arena));
                         if step.element.is_some() && !source.is_in_row() {
                             self.cached_lookups.push(CachedLookup { column, path_index, value: found });
                         }

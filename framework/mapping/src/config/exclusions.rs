@@ -1,0 +1,188 @@
+//! The option `exclude`, whose entries are the literal names, the flattened names or the paths of fields.
+
+use std::borrow::Cow;
+
+use oncesink_engine::internal::path::Path;
+
+use super::FieldPath;
+use super::naming::FieldNaming;
+
+/// The fields of a change event of Debezium. Any other field of such a value belongs to a flattened row.
+const EVENT_FIELDS: [&str; 8] = ["before", "after", "source", "op", "transaction", "ts_ms", "ts_us", "ts_ns"];
+
+/// Where a path begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Root {
+    Row,
+    Value,
+}
+
+/// How the field at a path relates to the excluded fields.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Exclusion {
+    /// Whether an entry names this very field.
+    pub(crate) is_excluded: bool,
+    /// Whether an entry names a field inside it.
+    pub(crate) is_above: bool,
+}
+
+impl FromIterator<Self> for Exclusion {
+    fn from_iter<I: IntoIterator<Item = Self>>(all: I) -> Self {
+        all.into_iter().fold(Self::default(), |one, other| Self {
+            is_excluded: one.is_excluded || other.is_excluded,
+            is_above: one.is_above || other.is_above,
+        })
+    }
+}
+
+/// One field that an entry can mean.
+#[derive(Clone, Debug)]
+struct ExcludedField {
+    entry: String,
+    root: Root,
+    /// The names on the path, as the option `names` compares them.
+    path: Vec<String>,
+    /// Whether the entry begins with `value.` or `row.`.
+    has_root: bool,
+}
+
+/// The fields that one table mapping excludes.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Exclusions {
+    pub(crate) entries: Vec<String>,
+    /// The names by which the excluded fields of a row would fill columns.
+    pub(crate) field_names: Vec<String>,
+    fields: Vec<ExcludedField>,
+    /// The paths in the value at which a row can be.
+    row_paths: Vec<Vec<String>>,
+    naming: FieldNaming,
+    separator: Option<String>,
+}
+
+impl Exclusions {
+    /// The arguments after `entries` are the options `rows`, `format`, `flatten` and `names`.
+    pub(super) fn new(
+        entries: Vec<String>,
+        rows: Option<&[String]>,
+        is_debezium: bool,
+        separator: Option<String>,
+        naming: FieldNaming,
+    ) -> Self {
+        let rows = if is_debezium { vec!["after".to_owned()] } else { rows.unwrap_or_default().to_vec() };
+        let mut exclusions = Self { naming, separator, ..Self::default() };
+
+        for entry in &entries {
+            exclusions.add(entry, Root::Row, std::slice::from_ref(entry), false);
+            exclusions.add(entry, Root::Value, std::slice::from_ref(entry), false);
+
+            let (path, has_root) = match FieldPath::try_from(entry.clone()) {
+                Ok(FieldPath::Row(path)) if !path.is_empty() => {
+                    exclusions.add(entry, Root::Row, &path, true);
+                    continue;
+                }
+                Ok(FieldPath::Record(Path::Value(path))) if !path.is_empty() => (path, true),
+                _ => match Path::parse(&format!("value.{entry}")) {
+                    Ok(Path::Value(path)) if path.len() > 1 => (path, false),
+                    _ => continue,
+                },
+            };
+
+            exclusions.add(entry, Root::Value, &path, has_root);
+            if !has_root || (is_debezium && !EVENT_FIELDS.contains(&path[0].as_str())) {
+                exclusions.add(entry, Root::Row, &path, has_root);
+            }
+            if let Some(in_row @ [_, ..]) = path.strip_prefix(rows.as_slice()) {
+                exclusions.add(entry, Root::Row, in_row, has_root);
+            }
+        }
+
+        let other_rows = [vec!["before".to_owned()], Vec::new()].into_iter().filter(|_| is_debezium);
+        exclusions.row_paths = other_rows.chain([exclusions.comparable(&rows)]).collect();
+        Self { entries, ..exclusions }
+    }
+
+    fn add(&mut self, entry: &str, root: Root, path: &[String], has_root: bool) {
+        match (root, path, &self.separator) {
+            (Root::Row, [name], _) => self.field_names.push(name.clone()),
+            (Root::Row, _, Some(separator)) => self.field_names.push(path.join(separator)),
+            _ => {}
+        }
+        self.fields.push(ExcludedField {
+            entry: entry.to_owned(),
+            root,
+            path: self.comparable(path),
+            has_root,
+        });
+    }
+
+    fn comparable<S: AsRef<str>, N: From<String>>(&self, path: &[S]) -> Vec<N> {
+        path.iter().map(|name| self.naming.column_name(name.as_ref()).into()).collect()
+    }
+
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.fields.is_empty()
+    }
+
+    /// Returns the exclusions of a column that keeps the fields of some entries.
+    pub(crate) fn without(&self, kept: &[String]) -> Self {
+        let mut rest = self.clone();
+        rest.entries.retain(|entry| !kept.contains(entry));
+        rest.fields.retain(|field| !kept.contains(&field.entry));
+        rest
+    }
+
+    /// Returns how the field at a path relates to the excluded ones. The fields above it are not considered.
+    pub(crate) fn at(&self, root: Root, path: &[Cow<'_, str>]) -> Exclusion {
+        self.find(root, path, |_| true)
+    }
+
+    /// Like [`Exclusions::at`], but only for the entries that begin with `value.` or `row.`.
+    pub(crate) fn at_rooted(&self, root: Root, path: &[Cow<'_, str>]) -> Exclusion {
+        self.find(root, path, |field| field.has_root)
+    }
+
+    fn find(&self, root: Root, path: &[Cow<'_, str>], counts: fn(&ExcludedField) -> bool) -> Exclusion {
+        if self.is_empty() {
+            return Exclusion::default();
+        }
+
+        let path: Cow<'_, [Cow<'_, str>]> =
+            if self.naming == FieldNaming::Exact { path.into() } else { self.comparable(path).into() };
+        let relation = |field: &ExcludedField| match (root, field.root) {
+            (Root::Row, Root::Row) => self.compare_in_row(&path, &field.path),
+            (Root::Row, Root::Value) => Exclusion::default(),
+            (Root::Value, Root::Value) => compare(&path, &field.path),
+            (Root::Value, Root::Row) => {
+                let below = |rows: &Vec<String>| match path.split_at_checked(rows.len()) {
+                    Some((above, in_row)) if above == rows => self.compare_in_row(in_row, &field.path),
+                    _ => compare(&path, &[rows.as_slice(), &field.path].concat()),
+                };
+                self.row_paths.iter().map(below).collect()
+            }
+        };
+        self.fields.iter().filter(|field| counts(field)).map(relation).collect()
+    }
+
+    /// With `flatten`, two paths are the same if their joined names are.
+    fn compare_in_row(&self, path: &[Cow<'_, str>], excluded: &[String]) -> Exclusion {
+        let Some(separator) = self.separator.as_ref().filter(|_| !path.is_empty()) else {
+            return compare(path, excluded);
+        };
+
+        let excluded = excluded.join(separator);
+        let rest = excluded.strip_prefix(&path.join(separator));
+        Exclusion {
+            is_excluded: rest == Some(""),
+            is_above: rest.is_some_and(|rest| rest.starts_with(separator)),
+        }
+    }
+}
+
+fn compare(path: &[Cow<'_, str>], excluded: &[String]) -> Exclusion {
+    let is_prefix = excluded.get(..path.len()).is_some_and(|above| path == above);
+    Exclusion {
+        is_excluded: is_prefix && path.len() == excluded.len(),
+        is_above: is_prefix && path.len() < excluded.len(),
+    }
+}

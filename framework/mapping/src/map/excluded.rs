@@ -1,0 +1,224 @@
+//! Cuts the fields that `exclude` names out of larger values.
+//!
+//! Invariant: a value from which nothing is cut keeps its text. An array is transparent, so a path applies to
+//! each of its elements. So is a string that contains JSON.
+
+use std::borrow::Cow;
+
+use oncesink_engine::Reason;
+
+use super::mapping::Mapping;
+use super::projection::{UnmappedFieldPart, UnmappedFields};
+use super::source::ColumnSource;
+use crate::config::exclusions::{Exclusion, Exclusions, Root};
+use crate::config::quoting::{toml_key, toml_string};
+use crate::decode::arena::RecordArena;
+use crate::decode::json;
+use crate::decode::text::TextFormat;
+use crate::table::column::Table;
+use crate::value::{self, ConversionError, Value};
+
+/// The deepest nesting above an excluded field. It bounds the stack and the time.
+const DEPTH_MAX: usize = 64;
+
+impl<T: Table> Mapping<T> {
+    /// Sets `cuts`. Fails if a column would store an excluded field, or if an entry has two possible meanings.
+    pub(super) fn choose_cut_columns(&mut self) -> Result<(), String> {
+        for (index, column) in self.table.columns().iter().enumerate() {
+            let entry = self.section.columns.get(&column.name);
+            let mistake = |why: String| {
+                let message = format!("columns.{}: {why}", toml_key(&column.name));
+                entry.map_or(message.clone(), |entry| entry.mistake(&message))
+            };
+
+            let kept = entry.map_or(&[][..], |entry| &entry.value.keep);
+            if let Some(name) = kept.iter().find(|name| !self.section.excluded.entries.contains(name)) {
+                return Err(mistake(format!("keep lists {name:?}, which is not an entry of exclude")));
+            }
+
+            let is_parameter = self.is_statement() || entry.is_some_and(|entry| entry.value.field.is_some());
+            let excluded = self.section.excluded.without(kept);
+            let places = self.sources[index].iter().flat_map(ColumnSource::each);
+            let mut places = Vec::from_iter(places.filter_map(|source| self.place_of(source)));
+            places.retain(|(root, path)| excluded.at(*root, path).is_above);
+            if places.is_empty() || is_parameter || self.key.contains(&index) {
+                continue;
+            }
+
+            let is_whole = places.iter().any(|(_, path)| path.is_empty());
+            if let Some(why) = self.refusal_to_cut(index, is_whole, &excluded) {
+                return Err(mistake(why));
+            }
+            self.cuts.push((index, excluded));
+        }
+        Ok(())
+    }
+
+    fn refusal_to_cut(&self, column: usize, is_whole: bool, excluded: &Exclusions) -> Option<String> {
+        let keep = |entries: &[String]| Vec::from_iter(entries.iter().map(|one| toml_string(one))).join(", ");
+        if self.takes_bytes(column) || self.section.text == Some(TextFormat::Whole) {
+            return Some(format!(
+                "the excluded fields cannot be cut out of bytes or plain text. Store the value as JSON, or set \
+                 keep = [{}] beside from, which stores those fields there",
+                keep(&self.section.excluded.entries)
+            ));
+        }
+
+        let is_column = |entry: &&String| {
+            self.table.columns().iter().any(|column| self.section.naming.matches(entry, &column.name))
+        };
+        let entry =
+            excluded.entries.iter().find(is_column).filter(|_| is_whole && self.table.dialect().is_some())?;
+        Some(format!(
+            "{entry:?} in exclude also names a column, so it is not clear whether this column should store that \
+             field. If it should, set keep = [{}] beside from. Otherwise, write {} in exclude",
+            toml_string(entry),
+            toml_string(&crate::config::FieldPath::Row(vec![entry.clone()]).to_string())
+        ))
+    }
+
+    /// Returns the path of a source in the row or in the value.
+    pub(super) fn place_of<'m>(&'m self, source: &'m ColumnSource) -> Option<(Root, Vec<Cow<'m, str>>)> {
+        let (root, slot, below) = match source {
+            ColumnSource::Field(slot) => (Root::Row, Some(slot), &[][..]),
+            ColumnSource::Below(slot, path) => (Root::Row, Some(slot), path.as_slice()),
+            ColumnSource::Row => (Root::Row, None, &[][..]),
+            ColumnSource::Value(path) => (Root::Value, None, path.as_slice()),
+            _ => return None,
+        };
+        Some((root, slot.map(|slot| &self.slots[*slot]).into_iter().chain(below).map(Cow::from).collect()))
+    }
+
+    /// Returns the cell that a source has given a column, without the excluded fields.
+    pub(super) fn cut_cell<'b>(
+        &self,
+        column: usize,
+        source: &ColumnSource,
+        cell: Value<'b>,
+        arena: &'b RecordArena,
+    ) -> Value<'b> {
+        let Some((_, excluded)) = self.cuts.iter().find(|(other, _)| *other == column) else { return cell };
+        let Some((root, path)) = self.place_of(source) else { return cell };
+        Cutter::new(path, &|path| excluded.at(root, path)).value(cell, arena)
+    }
+}
+
+/// Walks through a value as far as it can contain excluded fields.
+pub(crate) struct Cutter<'c> {
+    path: Vec<Cow<'c, str>>,
+    exclusion: &'c dyn Fn(&[Cow<'_, str>]) -> Exclusion,
+}
+
+impl<'c> Cutter<'c> {
+    /// Creates a cutter for the values at a path.
+    pub(crate) fn new(path: Vec<Cow<'c, str>>, exclusion: &'c dyn Fn(&[Cow<'_, str>]) -> Exclusion) -> Self {
+        Self { path, exclusion }
+    }
+
+    /// Returns a converted value without the excluded fields.
+    pub(crate) fn value<'b>(&mut self, cell: Value<'b>, arena: &'b RecordArena) -> Value<'b> {
+        let raw = match cell {
+            Value::Json(raw) | Value::Formatted { json: raw, .. } => raw,
+            Value::Text(_) | Value::Quoted(_) => arena.json(cell),
+            _ => return cell,
+        };
+
+        match (self.json(raw, 0), cell) {
+            (Ok(None), _) => cell,
+            (Ok(Some(cut)), Value::Formatted { reading, uses_zone, .. }) => {
+                Value::Formatted { json: arena.keep(&cut), reading, uses_zone }
+            }
+            (Ok(Some(cut)), _) => Value::Json(arena.keep(&cut)),
+            (Err(fault), _) => arena.invalid(fault),
+        }
+    }
+
+    /// Removes the excluded fields from unmapped ones, and the objects that had no others. `keeps_nulls` says
+    /// whether a null stays in place of an object that could have excluded fields.
+    pub(crate) fn unmapped<'b>(
+        &mut self,
+        fields: &mut UnmappedFields<'b>,
+        keeps_nulls: bool,
+        arena: &'b RecordArena,
+    ) -> Result<(), ConversionError> {
+        let mut result = Ok(());
+        fields.retain_mut(|(name, part)| {
+            self.path.push(name.to_string().into());
+            let stays = self.unmapped_part(part, keeps_nulls, arena);
+            self.path.pop();
+            stays.map_err(|fault| result = Err(fault)) != Ok(false)
+        });
+        result
+    }
+
+    /// Returns whether anything is left of the current field.
+    fn unmapped_part<'b>(
+        &mut self,
+        part: &mut UnmappedFieldPart<'b>,
+        keeps_nulls: bool,
+        arena: &'b RecordArena,
+    ) -> Result<bool, ConversionError> {
+        Ok(match ((self.exclusion)(&self.path), part) {
+            (Exclusion { is_excluded: true, .. }, _) => false,
+            (Exclusion { is_above: false, .. }, _) => true,
+            (_, UnmappedFieldPart::Whole("null")) => keeps_nulls,
+            (_, UnmappedFieldPart::Whole(raw)) => self.json(raw, 0)?.is_none_or(|cut| {
+                *raw = arena.keep(&cut);
+                cut != "{}"
+            }),
+            (_, UnmappedFieldPart::Fields(fields)) => {
+                self.unmapped(fields, keeps_nulls, arena)?;
+                !fields.is_empty()
+            }
+        })
+    }
+
+    /// Returns JSON without the excluded fields, or `None` if it has none.
+    fn json(&mut self, raw: &str, depth: usize) -> Result<Option<String>, ConversionError> {
+        if depth > DEPTH_MAX {
+            let what =
+                format!("a value with more than {DEPTH_MAX} levels of nesting above an entry of exclude");
+            return Err(ConversionError::new(Reason::Ambiguous, what));
+        }
+
+        match raw.as_bytes().first() {
+            Some(b'{') => self.object(raw, depth),
+            Some(b'[') => {
+                let mut elements =
+                    Vec::from_iter(json::elements(raw).unwrap_or_default().into_iter().map(Cow::from));
+                for element in &mut elements {
+                    if let Some(cut) = self.json(element, depth + 1)? {
+                        *element = cut.into();
+                    }
+                }
+                let is_cut = elements.iter().any(|element| matches!(element, Cow::Owned(_)));
+                Ok(is_cut.then(|| format!("[{}]", elements.join(","))))
+            }
+            Some(b'"') => match value::unescape(raw) {
+                Ok(text) => Ok(self.json(text.trim_ascii(), depth + 1)?.map(|cut| json::string(&cut))),
+                Err(_) => Ok(None),
+            },
+            _ => Ok(None),
+        }
+    }
+
+    fn object(&mut self, raw: &str, depth: usize) -> Result<Option<String>, ConversionError> {
+        let (mut kept, mut is_cut) = (Vec::new(), false);
+        for (name, raw) in json::fields(raw).unwrap_or_default() {
+            self.path.push(name.to_string().into());
+            let exclusion = (self.exclusion)(&self.path);
+            let is_entered = exclusion.is_above && !exclusion.is_excluded;
+            let cut = if is_entered { self.json(raw, depth + 1) } else { Ok(None) };
+            self.path.pop();
+
+            let cut = cut?;
+            is_cut |= exclusion.is_excluded || cut.is_some();
+            if !exclusion.is_excluded {
+                kept.push((name, cut.map_or(raw.into(), Cow::from)));
+            }
+        }
+
+        let member = |(name, raw): &(Cow<'_, str>, Cow<'_, str>)| format!("{}:{raw}", json::string(name));
+        Ok(is_cut.then(|| format!("{{{}}}", Vec::from_iter(kept.iter().map(member)).join(","))))
+    }
+}
