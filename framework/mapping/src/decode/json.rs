@@ -51,6 +51,13 @@ pub(crate) fn fields(text: &str) -> Result<Members<'_>, serde_json::Error> {
     }
 }
 
+/// Returns whether a text is certainly an object whose fields all pass a test. It does not allocate.
+#[inline]
+pub(crate) fn all_fields(text: &str, passes: impl Fn(&str, &str) -> bool) -> bool {
+    let mut all_pass = true;
+    scan::members(text, |name, raw| all_pass = all_pass && passes(name, raw)).is_some() && all_pass
+}
+
 fn parse_fields(text: &str) -> Result<Members<'_>, serde_json::Error> {
     let mut json = serde_json::Deserializer::from_str(text);
     let fields = json.deserialize_map(MembersVisitor)?;

@@ -91,6 +91,12 @@ impl<'b> Object<'b> {
         Some(FieldValue { value: self.values[nth], schema: self.list.schemas[nth] })
     }
 
+    #[inline]
+    pub(crate) fn fields(&self) -> impl Iterator<Item = (&Cow<'b, str>, FieldValue<'b>)> {
+        let fields = self.values.iter().zip(&self.list.schemas);
+        self.names().iter().zip(fields.map(|(value, schema)| FieldValue { value: *value, schema: *schema }))
+    }
+
     pub(crate) fn has(&self, name: &str) -> bool {
         self.names().iter().any(|known| known == name)
     }

@@ -20,6 +20,7 @@ use crate::config::exclusions::Exclusions;
 use crate::config::table_config::{TableConfig, TombstoneAction, UnknownFields};
 use crate::config::{FieldPath, TableMappingSection, WriteMode};
 use crate::convert::ColumnConverter;
+use crate::decode::document::Document;
 use crate::decode::error::RecordError;
 use crate::dialect::SqlDialect;
 use crate::dialect::capability::{self, OptionalFeature};
@@ -77,6 +78,8 @@ pub struct Mapping<T> {
     pub(crate) projections: Vec<(usize, Projection)>,
     /// The columns whose configured field paths a record may lack, each with these paths.
     pub(crate) column_paths: Vec<(usize, Vec<FieldPath>)>,
+    /// Whether the fields of a row that are not read whole are examined further. The topic decides this.
+    pub(crate) lists_partly_read: bool,
     /// Whether `unknown_fields` also applies to nested fields.
     pub(crate) checks_nested_fields: bool,
     /// The key columns that come from outside the row but have a field of their name in it, each with the
@@ -221,6 +224,7 @@ impl<T: Table> Mapping<T> {
             outer_keys: Vec::new(),
             projections: Vec::new(),
             column_paths: Vec::new(),
+            lists_partly_read: false,
             checks_nested_fields: section.unknown_fields_is_set
                 || config.unknown_fields != UnknownFields::Error,
             key_fields_in_value: Vec::new(),
@@ -314,6 +318,13 @@ impl<T: Table> Mapping<T> {
     /// Returns whether the row is the value itself, so that this mapping is the parent of any with nested rows.
     pub(crate) fn is_parent(&self) -> bool {
         self.section.rows.as_ref().is_none_or(Vec::is_empty)
+    }
+
+    /// Returns whether a value has a null at the path in `rows`, or above it.
+    pub(crate) fn has_null_rows(&self, value: &Document<'_>) -> bool {
+        let path = self.section.rows.as_deref().unwrap_or_default();
+        let mut above = (1..=path.len()).map_while(|length| value.value_at(&path[..length]).ok()?);
+        above.any(|field| field.value.is_null())
     }
 
     /// Returns whether two mappings find their rows in the same place.

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use oncesink_engine::internal::names;
 
 use crate::decode::error::RecordError;
-use crate::decode::json::{check_unique, fields};
+use crate::decode::json::{all_fields, check_unique, fields};
 use crate::value;
 
 /// The parts of a JSON value that are read.
@@ -70,6 +70,13 @@ impl Projection {
             Self::All => true,
             Self::Below(fields) => fields.get(field) == Some(&Self::All),
         }
+    }
+
+    /// Returns whether it is certain that only nulls are left of a value. This test only saves time.
+    pub(crate) fn reads_all_of(&self, raw: &str) -> bool {
+        let Self::Below(used) = self else { return true };
+        let is_read = |name: &str, raw: &str| used.get(name).is_some_and(|parts| parts.reads_all_of(raw));
+        value::is_null(raw) || all_fields(raw, |name, raw| is_read(name, raw) || value::is_null(raw))
     }
 
     /// Returns how much of the value at a path is read.

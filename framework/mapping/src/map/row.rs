@@ -29,7 +29,7 @@ use oncesink_engine::{BadRecord, Reason};
 use self::nulls::NullCause;
 use super::mapping::Mapping;
 use super::projection::UnmappedFields;
-use super::row_fields::RowFields;
+use super::row_fields::{PartlyReadField, RowFields};
 use super::source::ColumnSource;
 use crate::batch::encode::append_key;
 use crate::batch::merge::RowVersion;
@@ -246,6 +246,12 @@ impl<'b> RowBuilder<'b> {
             ValueProducerKind::Generic
         };
         ConversionContext { source: producer, arena: self.arena }
+    }
+
+    /// Returns the fields of the current row that the mapping does not read whole.
+    #[inline]
+    pub(crate) fn partly_read(&self) -> &[PartlyReadField<'b>] {
+        &self.fields.partly_read
     }
 
     /// Returns whether the current row has a cell for a column.

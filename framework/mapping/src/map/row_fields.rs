@@ -24,8 +24,18 @@ pub(crate) struct RowFields<'b> {
     /// The fields without a slot, in the order of the record. After them comes what field paths leave of the
     /// objects that they lead into.
     pub(crate) unmapped: UnmappedFields<'b>,
+    /// The fields that the mapping does not read whole, if it has [`Mapping::lists_partly_read`].
+    pub(crate) partly_read: Vec<PartlyReadField<'b>>,
     /// The most recently used assignment comes first.
     assignments: Vec<FieldSlotAssignment<'b>>,
+}
+
+/// A top-level field of a row, of which the mapping reads only some parts or none.
+pub(crate) struct PartlyReadField<'b> {
+    pub(crate) name: Cow<'b, str>,
+    pub(crate) field: FieldValue<'b>,
+    /// The index of those parts in [`Mapping::projections`].
+    pub(crate) projection: Option<usize>,
 }
 
 /// Says which field goes into which slot, for all rows that have the same list of fields.
@@ -35,6 +45,8 @@ struct FieldSlotAssignment<'b> {
     fields: Vec<Option<usize>>,
     /// The indices of the fields that have no slot, and that cannot simply be dropped.
     unmapped: Vec<usize>,
+    /// The index and the projection of each field for [`RowFields::partly_read`].
+    partly_read: Vec<(usize, Option<usize>)>,
     /// The error for all such rows, if `names` lets a field match two columns or two fields match one.
     ambiguity: Option<RecordError>,
 }
@@ -50,9 +62,18 @@ impl<'b> FieldSlotAssignment<'b> {
                 None => unmapped.push(nth),
             }
         }
-        let mut assignment = Self { list: Rc::clone(list), fields, unmapped, ambiguity: None };
+        let mut assignment =
+            Self { list: Rc::clone(list), fields, unmapped, partly_read: Vec::new(), ambiguity: None };
         if !mapping.matcher.is_exact() {
             assignment.ambiguity = assignment.match_similar_names(mapping).err();
+        }
+        if mapping.lists_partly_read {
+            let projected = mapping.projections.iter().enumerate();
+            let projected =
+                projected.filter_map(|(nth, (slot, _))| Some((assignment.fields[*slot]?, Some(nth))));
+            assignment.partly_read =
+                assignment.unmapped.iter().map(|nth| (*nth, None)).chain(projected).collect();
+            assignment.partly_read.sort_unstable();
         }
         assignment.drop_ignored(mapping);
         assignment
@@ -86,7 +107,12 @@ impl<'b> FieldSlotAssignment<'b> {
 
 impl<'b> RowFields<'b> {
     pub(crate) fn new<T: Table>(mapping: &Mapping<T>) -> Self {
-        Self { values: vec![None; mapping.slots.len()], unmapped: Vec::new(), assignments: Vec::new() }
+        Self {
+            values: vec![None; mapping.slots.len()],
+            unmapped: Vec::new(),
+            partly_read: Vec::new(),
+            assignments: Vec::new(),
+        }
     }
 
     /// Returns how the current row spells the field in a slot, which the option `names` lets differ from it.
@@ -98,6 +124,7 @@ impl<'b> RowFields<'b> {
     /// Makes the current row one without fields.
     pub(crate) fn clear(&mut self) {
         self.values.fill(None);
+        self.partly_read.clear();
         self.unmapped.clear();
     }
 
@@ -121,6 +148,16 @@ impl<'b> RowFields<'b> {
                 }
                 None => *slot = None,
             }
+        }
+
+        self.partly_read.clear();
+        for (nth, projection) in &assignment.partly_read {
+            let field = FieldValue { value: row.values[*nth], schema: row.list.schemas[*nth] };
+            self.partly_read.push(PartlyReadField {
+                name: row.list.names[*nth].clone(),
+                field,
+                projection: *projection,
+            });
         }
 
         self.unmapped.clear();

@@ -34,7 +34,6 @@ use crate::replica::binlog::SampledChanges;
 use crate::replica::source::{disabled_actions, lost_cascades};
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::{RecordRouter, TopicRoutes};
-use crate::route::unread::Treatment;
 use crate::table::column::Table;
 
 /// The maximum number of elements that are examined in an array of rows or of values.
@@ -51,9 +50,9 @@ struct TopicSample<'r> {
     sections: Vec<MappingSample<'r>>,
     /// For each top-level field of the sampled rows, whether any mapping uses it.
     is_field_used: BTreeMap<FieldKey<'r>, bool>,
-    /// The unread fields to which an explicit `unknown_fields` would apply.
+    /// The unread fields of the keys, to which an explicit `unknown_fields` would apply.
     left_out: Vec<String>,
-    /// The warnings about other data that is dropped.
+    /// The warnings about change events without rows.
     dropped: Vec<NamedWarning>,
     /// Whether the records are the change events of a tool such as Debezium.
     are_change_events: bool,
@@ -201,7 +200,7 @@ impl<'r> TopicSample<'r> {
                 }
 
                 sample.sections[step.section].add(step, arena);
-                sample.note_unread_fields(topic, step);
+                sample.note_dropped_data(step);
                 Ok(())
             });
         }
@@ -235,19 +234,11 @@ impl<'r> TopicSample<'r> {
         Ok(())
     }
 
-    /// Notes the fields of a step that are dropped without an error.
-    fn note_unread_fields<T: Table>(&mut self, topic: &TopicRoutes<T>, step: &RowStep<'_, '_, T>) {
-        let mut dropped = Vec::new();
-        for (path, treatment) in step.unread_fields() {
-            match treatment {
-                Treatment::LeftOut => add_name(&mut self.left_out, &path),
-                Treatment::Dropped => add_name(&mut dropped, &path),
-                Treatment::Rejected => {}
-            }
-        }
+    /// Notes what a step drops without an error.
+    fn note_dropped_data<T: Table>(&mut self, step: &RowStep<'_, '_, T>) {
         dropped_in_key(step).iter().for_each(|path| add_name(&mut self.left_out, path));
 
-        let warning = super::dropped::warning(topic, step, &dropped);
+        let warning = super::dropped::warning(step);
         let warning = warning.filter(|new| self.dropped.iter().all(|known| known.name != new.name));
         self.dropped.extend(warning);
     }

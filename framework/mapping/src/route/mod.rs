@@ -10,4 +10,4 @@ mod excluded;
 pub(crate) mod records;
 pub(crate) mod step;
 pub(crate) mod topic;
-pub(crate) mod unread;
+mod unread;

@@ -39,9 +39,8 @@ impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
     ) -> RecordResult {
         let (mut total_size, mut record_size) = (0, None);
         self.router.route(record, &mut |step| {
-            step.check_unread_fields()?;
             if step.action == RowAction::Nothing {
-                return Ok(());
+                return step.check_unread_fields(&[]);
             }
             if step.mapping.absent.is_some() {
                 return step.without_table();
@@ -49,9 +48,9 @@ impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
 
             let row =
                 self.builders[step.section].get_or_insert_with(|| RowBuilder::new(step.mapping, self.arena));
-            if let Err(bad) = row.build(step).and_then(|()| take(step, row)) {
-                return Err(complete_error(step, row, bad));
-            }
+            row.build(step).map_err(|bad| complete_error(step, row, bad))?;
+            step.check_unread_fields(row.partly_read())?;
+            take(step, row).map_err(|bad| complete_error(step, row, bad))?;
 
             if step.element.or(step.input.nth).is_some_and(|nth| nth > 0) {
                 // The key and the headers count too, because they are searched again for each of several

@@ -306,13 +306,6 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         self.mappings().any(|(_, mapping)| mapping.is_parent())
     }
 
-    /// Returns whether the value neither writes nor deletes a row.
-    pub(crate) fn changes_nothing(&self) -> bool {
-        let clears =
-            |(_, mapping): (usize, &Mapping<T>)| mapping.replaces() && self.rows_of(mapping).is_some();
-        self.delete_count == 0 && !self.has_rows() && !self.mappings().any(clears)
-    }
-
     /// Returns whether more than one mapping writes this value.
     #[inline]
     pub(crate) fn is_shared(&self) -> bool {
@@ -329,12 +322,20 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         let begins_with_field = |place: &FieldPath| matches!(place, FieldPath::Record(Path::Value(names)) if names.first().is_some_and(|name| name == field));
         self.topic.conditions().any(begins_with_field)
             || self.mappings().any(|(_, mapping)| {
-                mapping.outer_projection.reads(field) || self.outer_keys(mapping).any(|name| name == field)
+                mapping.outer_projection.reads(field) || self.is_outer_key(mapping, field)
             })
     }
 
+    /// Returns whether a field is one of the [outer keys](Self::outer_keys). Only a field with a fitting name
+    /// needs a pass over the value.
+    pub(super) fn is_outer_key(&self, mapping: &Mapping<T>, field: &str) -> bool {
+        let fits =
+            |column: &usize| mapping.section.naming.matches(field, &mapping.table.columns()[*column].name);
+        mapping.outer_keys.iter().any(fits) && self.outer_keys(mapping).any(|name| name == field)
+    }
+
     /// Returns the fields of the value that fill the key columns of a mapping whose rows are nested.
-    pub(super) fn outer_keys<'s>(&'s self, mapping: &'s Mapping<T>) -> impl Iterator<Item = &'s str> {
+    fn outer_keys<'s>(&'s self, mapping: &'s Mapping<T>) -> impl Iterator<Item = &'s str> {
         let field = move |column: &usize| mapping.member_for_key(*column, self.value?.names().ok()?).ok()?;
         mapping.outer_keys.iter().filter_map(field)
     }

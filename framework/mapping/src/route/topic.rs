@@ -34,7 +34,7 @@ use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::text::{TextDecoder, TextFormat};
-use crate::map::mapping::{Mapping, TombstonePolicy};
+use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
 use crate::map::projection::Projection;
 use crate::map::source::ColumnSource;
 use crate::table::column::Table;
@@ -96,18 +96,32 @@ pub(crate) struct TopicRoutes<T> {
     /// that skips is not used.
     pub(crate) targets: Vec<usize>,
     /// Whether a record can be bad for a field that the check of its rows does not see.
-    pub(super) rejects_unread_fields: bool,
+    pub(super) may_leave_fields: bool,
 }
 
 impl<T: Table> TopicRoutes<T> {
     pub(crate) fn new(sections: Vec<TableRoute<T>>, targets: Vec<usize>) -> Self {
-        let topic = Self { sections, targets, rejects_unread_fields: false };
-        let may_leave_fields = topic.mappings().nth(1).is_some()
-            || topic.filters().any(RecordFilter::reads_value)
-            || topic.mappings().any(|mapping| mapping.outer_projection != Projection::default());
+        let mut topic = Self { sections, targets, may_leave_fields: false };
 
-        let rejects_unread_fields = may_leave_fields && topic.mappings().any(Mapping::is_strict);
-        Self { rejects_unread_fields, ..topic }
+        let reads_parts = |mapping: &Mapping<T>| {
+            mapping.section.rows.is_some()
+                || mapping.outer_projection != Projection::default()
+                || (!mapping.projections.is_empty() && !mapping.checks_nested_fields)
+        };
+        let may_object = |mapping: &Mapping<T>| {
+            mapping.unknown != UnknownFieldPolicy::Ignore || (mapping.is_selection() && !mapping.is_parent())
+        };
+        topic.may_leave_fields = topic.mappings().any(may_object)
+            && (topic.mappings().nth(1).is_some()
+                || topic.filters().any(RecordFilter::reads_value)
+                || topic.mappings().any(reads_parts));
+
+        for section in &mut topic.sections {
+            if let TableRoute::Write(mapping) = section {
+                mapping.lists_partly_read = topic.may_leave_fields;
+            }
+        }
+        topic
     }
 
     /// Returns the mappings that write.

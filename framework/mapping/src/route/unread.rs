@@ -5,65 +5,56 @@
 //! This search enters such objects, and also covers the value around nested rows. [`treatment`] says what
 //! happens to the fields that it finds.
 //!
-//! Invariants: the search changes no row, and visits each part of a value in at most one step.
+//! Invariants: the search changes no row, and visits each part of a value in at most one step. Its time is
+//! linear in the number of fields.
 
+mod report;
 mod treatment;
 
 use std::borrow::Cow;
+use std::cell::OnceCell;
 
-use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 
-pub(crate) use self::treatment::Treatment;
+use self::report::UnreadFields;
+use self::treatment::ValueFacts;
 use super::step::{RecordResult, RowAction, RowStep};
 use crate::config::FieldPath;
+use crate::config::exclusions::Exclusion;
 use crate::decode::document::{Document, JsonNode};
 use crate::decode::json;
+use crate::decode::object::FieldValue;
 use crate::map::mapping::Mapping;
-use crate::map::projection::{Coverage, UnmappedFieldPart};
+use crate::map::projection::Coverage;
+use crate::map::row_fields::PartlyReadField;
 use crate::table::column::Table;
 
-impl<T: Table> RowStep<'_, '_, T> {
-    /// Returns the paths of the unread fields in this step's row. The first step of a value also returns those
-    /// around the rows.
-    pub(crate) fn unread_fields(&self) -> Vec<(String, Treatment)> {
-        // A delete needs only its key.
-        let input = self.input;
-        let Some(value) = input.value.filter(|_| input.delete_count == 0) else { return Vec::new() };
-        let mut search = Search { step: self, value, is_in_row: true, path: Vec::new(), found: Vec::new() };
-
-        let is_this_mapping = |(section, _)| section == self.section;
-        if self.action == RowAction::Write && search.owners().next().is_some_and(is_this_mapping) {
-            search.search_row();
-        }
-
-        let is_first_step = self.is_first_row() && input.mappings().next().is_some_and(is_this_mapping);
-        if is_first_step && self.action != RowAction::Clear && !input.has_parent() {
-            search.is_in_row = false;
-            search.search_value();
-        }
-        search.found
-    }
-
-    /// Fails if an explicit `unknown_fields = "error"` rejects an unread field.
+impl<'b, T: Table> RowStep<'_, 'b, T> {
+    /// Searches these fields of the step's row. The first step of a value also searches around the rows. Fails
+    /// if an explicit `unknown_fields = "error"` rejects an unread field, and otherwise notes a doubt.
     #[inline]
-    pub(crate) fn check_unread_fields(&self) -> RecordResult {
-        if !self.input.topic.rejects_unread_fields {
-            return Ok(());
+    pub(crate) fn check_unread_fields(&self, in_row: &[PartlyReadField<'b>]) -> RecordResult {
+        let input = self.input;
+        let Some(value) = input.value.filter(|_| input.topic.may_leave_fields) else { return Ok(()) };
+        let is_this_mapping = |(section, _)| section == self.section;
+
+        if self.action == RowAction::Write && !in_row.is_empty() {
+            let mut search = Search::new(self, value, true);
+            if search.owners().next().is_some_and(is_this_mapping) {
+                search.search_row(in_row);
+                search.report()?;
+            }
         }
 
-        let mut fields = self.unread_fields();
-        fields.retain(|(_, treatment)| *treatment == Treatment::Rejected);
-        let Some((first, _)) = fields.first() else { return Ok(()) };
-
-        let listed = Vec::from_iter(fields.iter().map(|(path, _)| names::field(path)));
-        let message = format!(
-            "no column is mapped to {}, and a table mapping has unknown_fields = \"error\" (see \"Partly read \
-             objects\" in docs/guides/columns.md)",
-            names::list(listed.iter().map(String::as_str))
-        );
-        let first = vec![(first.into(), UnmappedFieldPart::Whole(""))];
-        Err(Box::new(self.mapping.unknown_field_error(self.input.record, &first, message)))
+        // A delete needs only its key.
+        let is_first_step = self.is_first_row() && input.mappings().next().is_some_and(is_this_mapping);
+        if is_first_step && self.action != RowAction::Clear && input.delete_count == 0 && !input.has_parent()
+        {
+            let mut search = Search::new(self, value, false);
+            search.search_value();
+            search.report()?;
+        }
+        Ok(())
     }
 }
 
@@ -75,65 +66,89 @@ struct Search<'s, 'b, T> {
     is_in_row: bool,
     /// The path of the current field.
     path: Vec<Cow<'b, str>>,
-    found: Vec<(String, Treatment)>,
+    facts: OnceCell<ValueFacts<'s, T>>,
+    found: UnreadFields,
 }
 
 impl<'s, 'b, T: Table> Search<'s, 'b, T> {
-    fn search_row(&mut self) {
-        // A nested row is parsed again only if its own check can miss a field.
-        let mapping = self.step.mapping;
-        let skips_nested_fields = !mapping.projections.is_empty() && !mapping.checks_nested_fields;
+    #[inline]
+    fn new(step: &'s RowStep<'s, 'b, T>, value: &'s Document<'b>, is_in_row: bool) -> Self {
+        Self {
+            step,
+            value,
+            is_in_row,
+            path: Vec::new(),
+            facts: OnceCell::new(),
+            found: UnreadFields::default(),
+        }
+    }
 
-        if self.step.is_at_top() {
-            self.search_value();
-        } else if skips_nested_fields || self.owners().nth(1).is_some() {
-            self.step.row().into_iter().for_each(|row| self.search_object(row));
+    fn search_row(&mut self, fields: &[PartlyReadField<'b>]) {
+        let projections = &self.step.mapping.projections;
+        for PartlyReadField { name, field, projection } in fields {
+            let is_read =
+                projection.is_some_and(|nth| projections[nth].1.reads_all_of(self.node(*field).raw));
+            if !is_read {
+                self.visit_top_level(name.clone(), *field);
+            }
         }
     }
 
     fn search_value(&mut self) {
         // An invalid value is reported when its row is read.
-        let value = self.value;
-        for name in value.names().unwrap_or_default() {
-            self.visit(name.clone(), || value.field(name).ok()?);
+        let Ok(object) = self.value.object() else { return };
+        let has_row = self.step.action == RowAction::Write;
+
+        for (name, field) in object.fields() {
+            if !(has_row && self.step.mapping.outer_projection.reads_whole(name)) {
+                self.visit_top_level(name.clone(), field);
+            }
+        }
+    }
+
+    fn node(&self, field: FieldValue<'b>) -> JsonNode<'b> {
+        JsonNode { raw: self.value.arena().json(field.value), schema: field.schema }
+    }
+
+    fn visit_top_level(&mut self, name: Cow<'b, str>, field: FieldValue<'b>) {
+        self.path.push(name);
+
+        match self.coverage() {
+            // The check of the row judges this field.
+            Coverage::None if self.is_in_row => {}
+            Coverage::All if self.is_in_row || !field.value.is_object() => {}
+            Coverage::Part if self.is_in_row && self.is_exempt() => {}
+            coverage => self.visit(coverage, self.node(field)),
+        }
+
+        self.path.pop();
+    }
+
+    fn visit(&mut self, coverage: Coverage, node: JsonNode<'b>) {
+        let reason = match coverage {
+            Coverage::All => self.judge_read_object(node),
+            Coverage::Part if node.raw == "null" || self.is_tested_value(node) => None,
+            Coverage::Part if node.raw.starts_with('{') => return self.search_object(node),
+            Coverage::None | Coverage::Part => self.judge(node),
+        };
+
+        if let Some(reason) = reason {
+            self.found.add(reason, &self.path);
         }
     }
 
     fn search_object(&mut self, object: JsonNode<'b>) {
         for (name, raw) in json::fields(object.raw).unwrap_or_default() {
             let schema = object.schema.and_then(|schema| schema.field(&name));
-            self.visit(name, || Some(JsonNode { raw, schema }));
+
+            self.path.push(name);
+            self.visit(self.coverage(), JsonNode { raw, schema });
+            self.path.pop();
         }
     }
 
-    fn visit(&mut self, name: Cow<'b, str>, read_node: impl FnOnce() -> Option<JsonNode<'b>>) {
-        self.path.push(name);
-
-        let coverage = self.coverage();
-        let is_unknown_in_row = coverage == Coverage::None && self.is_in_row && self.path.len() == 1;
-        let node = if coverage == Coverage::All || is_unknown_in_row { None } else { read_node() };
-        match (coverage, node) {
-            (_, None) => {}
-            (Coverage::Part, Some(node)) if node.raw == "null" || self.is_tested_value(node) => {}
-            (Coverage::Part, Some(node)) if node.raw.starts_with('{') => self.search_object(node),
-            (_, Some(node)) => self.found.extend(self.judge(node)),
-        }
-
-        self.path.pop();
-    }
-
-    /// Returns how much of the current field is read. A condition reads nothing below its own path.
+    /// Returns how much of the current field is read or excluded. A condition reads nothing below its own path.
     fn coverage(&self) -> Coverage {
-        let input = self.step.input;
-        let exclusion = if self.begins_at_value() {
-            input.exclusion(&self.path)
-        } else {
-            self.step.exclusion(&self.path)
-        };
-        if exclusion.is_excluded {
-            return Coverage::All;
-        }
-
         let mut most = Coverage::None;
         for (_, mapping) in self.step.input.mappings() {
             match self.coverage_by(mapping, &self.path) {
@@ -142,8 +157,23 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
             }
         }
 
+        let exclusion = self.exclusion();
+        // An unknown field of a row stays unknown if a part of it is excluded.
+        let has_excluded_part = exclusion.is_above && !(self.is_in_row && self.path.len() == 1);
         let is_tested = || self.tested_paths().any(|tested| starts_with(tested, &self.path));
-        if most == Coverage::None && is_tested() { Coverage::Part } else { most }
+        match most {
+            _ if exclusion.is_excluded => Coverage::All,
+            Coverage::None if has_excluded_part || is_tested() => Coverage::Part,
+            _ => most,
+        }
+    }
+
+    fn exclusion(&self) -> Exclusion {
+        if self.begins_at_value() {
+            self.step.input.exclusion(&self.path)
+        } else {
+            self.step.exclusion(&self.path)
+        }
     }
 
     fn coverage_by(&self, mapping: &Mapping<T>, path: &[Cow<'b, str>]) -> Coverage {
@@ -153,8 +183,8 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
             return in_row;
         }
 
-        let is_named = self.step.input.outer_keys(mapping).any(|name| name == path[0]);
-        if is_named { Coverage::All } else { in_row.max(mapping.outer_projection.coverage(path)) }
+        let is_key = self.step.input.is_outer_key(mapping, &path[0]);
+        if is_key { Coverage::All } else { in_row.max(mapping.outer_projection.coverage(path)) }
     }
 
     /// Returns whether a condition tests the current field, and that field has no fields of its own.
@@ -164,7 +194,8 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
             Ok(fields) => !fields.iter().map(|(name, _)| name).eq(["scale", "value"]),
             Err(_) => json::elements(node.raw).unwrap_or_default().iter().any(|one| one.starts_with('{')),
         };
-        self.tested_paths().any(|tested| *tested == *self.path) && !has_fields()
+        self.tested_paths().any(|tested| *tested == *self.path)
+            && !(node.raw.starts_with(['{', '[']) && has_fields())
     }
 
     /// Returns the paths of the conditions, from the same root as `path`.
@@ -179,7 +210,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
     /// in it, or to all if none has.
     fn owners(&self) -> impl Iterator<Item = (usize, &'s Mapping<T>)> {
         let input = self.step.input;
-        input.mappings().filter(move |(_, mapping)| match self.is_in_row {
+        input.mappings().skip(input.delete_count).filter(move |(_, mapping)| match self.is_in_row {
             true => mapping.has_same_rows(self.step.mapping),
             false => input.has_rows_for(mapping) || !input.has_rows(),
         })

@@ -189,8 +189,8 @@ impl<T: Table> TopicMappings<T> {
         for record in records {
             let mut found = RecordChanges { changes: Vec::with_capacity(1), ..RecordChanges::default() };
             let routed = router.route(record, &mut |step| {
-                found.has_unknown_fields |= step.check_unread_fields().is_err();
                 if step.action == RowAction::Nothing || step.mapping.absent.is_some() {
+                    found.has_unknown_fields |= step.check_unread_fields(&[]).is_err();
                     return Ok(());
                 }
 
@@ -206,6 +206,9 @@ impl<T: Table> TopicMappings<T> {
                     built = row.build(step);
                     row.accepts_unknown_fields = false;
                 }
+
+                found.has_unknown_fields |=
+                    built.is_ok() && step.check_unread_fields(row.partly_read()).is_err();
 
                 let encoded = buffers.encode(step, row);
                 let bad = built.and(encoded).err();

@@ -7,55 +7,101 @@
 //! |---|---|
 //! | A column stores the whole row or value, or all owners ignore unknown fields. | Nothing |
 //! | The check of a row rejects or collects the field. | Nothing |
-//! | It has data, and an owner or a reader has an explicit `unknown_fields = "error"`. | `Rejected` |
-//! | The check of a row would see it if `unknown_fields` were set. | `LeftOut` |
-//! | It has data, unless it has readers and all of them ignore unknown fields. | `Dropped` |
+//! | It has no data, or is metadata around the rows of a change event. | Nothing |
+//! | An owner or a reader has an explicit `unknown_fields = "error"`. | `UnknownField` |
+//! | It is an attribute of a CloudEvent, or metadata of a change event without rows. | Nothing |
+//! | No owner could see it, and it has readers that all ignore unknown fields. | Nothing |
+//! | Any other | `UnreadField` |
+
+use oncesink_engine::Reason;
 
 use super::{Search, starts_with};
-use crate::decode::change_tools::change_tool;
-use crate::decode::debezium::has_event_objects;
+use crate::decode::change_tools::is_change_event;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::Coverage;
-use crate::route::step::RowStep;
+use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
 
-/// What happens to an unread field. Only the last one makes its record bad, and the others cause a warning.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Treatment {
-    /// A column for unknown fields would keep it.
-    LeftOut,
-    /// Only a column of its own would keep it.
-    Dropped,
-    Rejected,
+/// What holds for all fields of a value. Each fact needs a pass over the value, so it is determined only once.
+pub(super) struct ValueFacts<'s, T> {
+    /// Each owner, with its index and with whether the value has rows for it.
+    owners: Vec<(usize, &'s Mapping<T>, bool)>,
+    has_rows: bool,
+    /// Whether the path in `rows` is missing for every mapping, and not because of a null above it.
+    pub(super) may_have_moved_rows: bool,
+    /// Whether the router rejects the value if it has unmapped fields instead of its rows.
+    is_checked_by_router: bool,
+    is_stored_whole: bool,
+    is_change_event: bool,
+    is_cloud_event: bool,
+    is_cloud_event_of_debezium: bool,
 }
 
 impl<'s, 'b, T: Table> Search<'s, 'b, T> {
-    /// Returns the path and the treatment of the current field, which is unread.
-    pub(super) fn judge(&self, node: JsonNode<'b>) -> Option<(String, Treatment)> {
-        if self.is_stored_whole() || self.owners().all(|(_, owner)| self.ignores(owner)) {
+    pub(super) fn facts(&self) -> &ValueFacts<'s, T> {
+        self.facts.get_or_init(|| {
+            let input = self.step.input;
+            let object = self.value.object().ok().filter(|_| self.begins_at_value());
+            let object = object.filter(|_| !self.step.mapping.section.is_debezium);
+            let has = |name| object.is_some_and(|object| object.has(name));
+
+            let owners = self.owners().map(|(section, owner)| (section, owner, input.has_rows_for(owner)));
+            let lacks_paths = input.lacks_paths_of_rows();
+            let has_rows = input.has_rows();
+            let is_null = |(_, mapping): (usize, &Mapping<T>)| mapping.has_null_rows(self.value);
+            ValueFacts {
+                owners: owners.collect(),
+                has_rows,
+                may_have_moved_rows: lacks_paths && !has_rows && !input.mappings().all(is_null),
+                is_checked_by_router: lacks_paths && !self.is_in_row && input.outer_projection().is_some(),
+                is_stored_whole: self.is_stored_whole(),
+                is_change_event: object
+                    .is_some_and(|object| input.topic.is_debezium() || is_change_event(object)),
+                is_cloud_event: has("specversion"),
+                is_cloud_event_of_debezium: has("specversion") && has("iodebeziumop"),
+            }
+        })
+    }
+
+    /// Returns whether the current field cannot make the record bad. In a row, that depends only on its
+    /// top-level field.
+    pub(super) fn is_exempt(&self) -> bool {
+        let facts = self.facts();
+        facts.is_stored_whole
+            || self.is_ignored_by_owners()
+            || (facts.has_rows && self.is_metadata_of_change())
+            || self.checking_owners().any(|owner| self.is_handled_by(owner))
+    }
+
+    /// Returns why the current field, which is unread, makes the record bad.
+    pub(super) fn judge(&self, node: JsonNode<'b>) -> Option<Reason> {
+        if !holds_data(node) || self.is_exempt() {
             return None;
         }
-
-        let checking =
-            Vec::from_iter(self.owners().filter(|(section, owner)| self.reaches_check(*section, owner)));
-        if checking.iter().any(|(_, owner)| self.is_handled_by(owner)) {
-            return None;
+        if self.is_rejected() {
+            return Some(Reason::UnknownField);
         }
 
-        let path = self.path.join(".");
-        let is_in_envelope = self.is_in_envelope();
-        let is_lost = holds_data(node) && !is_in_envelope;
-        if is_lost && self.is_rejected() {
-            Some((path, Treatment::Rejected))
-        } else if checking.is_empty() {
-            (is_lost && !self.is_ignored_by_readers()).then_some((path, Treatment::Dropped))
-        } else if self.is_in_row {
-            Some((path, Treatment::LeftOut))
-        } else {
-            (!is_in_envelope).then(|| (format!("value.{path}"), Treatment::LeftOut))
-        }
+        let is_ignored = self.checking_owners().next().is_none() && self.is_ignored_by_readers();
+        (!is_ignored && !self.is_metadata()).then_some(Reason::UnreadField)
+    }
+
+    /// Like [`Search::judge`], for a field that a column reads whole. If the value lacks its rows, such an
+    /// object is lost, and may even contain them.
+    pub(super) fn judge_read_object(&self, node: JsonNode<'b>) -> Option<Reason> {
+        let is_lost = self.step.action == RowAction::Nothing
+            && node.raw.starts_with('{')
+            && self.facts().may_have_moved_rows
+            && holds_data(node);
+        let is_exempt = || {
+            self.facts().is_stored_whole
+                || self.is_ignored_by_owners()
+                || self.is_metadata()
+                || self.exclusion().is_excluded
+        };
+        (is_lost && !is_exempt()).then_some(Reason::UnreadField)
     }
 
     /// The columns of a table that does not exist yet are unknown, so they may store anything.
@@ -67,74 +113,83 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
             || (self.is_in_row && self.owners().any(|(_, owner)| owner.stores_whole_row(false)))
     }
 
-    /// Redis has no option `unknown_fields`. It ignores single fields, but not a whole record.
+    /// Redis has no option `unknown_fields`. It ignores single fields, but not a record that lacks its rows.
     fn ignores(&self, mapping: &Mapping<T>) -> bool {
+        let facts = self.facts();
         mapping.unknown == UnknownFieldPolicy::Ignore
-            && (!mapping.is_selection() || self.step.input.has_rows())
+            && (!mapping.is_selection() || !facts.may_have_moved_rows)
     }
 
-    /// Returns whether an owner's own check sees the field, because it leaves the field to nothing else.
-    fn reaches_check(&self, section: usize, owner: &'s Mapping<T>) -> bool {
-        let input = self.step.input;
-        let is_left_to_others = match self.is_in_row {
-            true => RowStep { section, mapping: owner, ..*self.step }.is_field_used_elsewhere(&self.path[0]),
-            false => self.tested_paths().any(|tested| starts_with(&self.path, tested)),
-        };
+    fn is_ignored_by_owners(&self) -> bool {
+        self.facts().owners.iter().all(|(_, owner, _)| self.ignores(owner))
+    }
 
-        let has_check = self.is_in_row || input.has_rows_for(owner) || self.is_checked_by_router();
-        has_check && !is_left_to_others && owner.unknown != UnknownFieldPolicy::Ignore
+    /// Returns the owners whose own check sees the field, because they leave it to nothing else.
+    fn checking_owners(&self) -> impl Iterator<Item = &'s Mapping<T>> {
+        let facts = self.facts();
+        let sees_field = move |(section, owner, has_rows): &&(usize, &'s Mapping<T>, bool)| {
+            let is_left_to_others = || match self.is_in_row {
+                true => RowStep { section: *section, mapping: *owner, ..*self.step }
+                    .is_field_used_elsewhere(&self.path[0]),
+                false => self.tested_paths().any(|tested| starts_with(&self.path, tested)),
+            };
+
+            let has_check = self.is_in_row || *has_rows || facts.is_checked_by_router;
+            has_check && owner.unknown != UnknownFieldPolicy::Ignore && !is_left_to_others()
+        };
+        facts.owners.iter().filter(sees_field).map(|(_, owner, _)| *owner)
     }
 
     /// Returns whether an owner's own check rejects or collects a nested or outer field that it sees.
     fn is_handled_by(&self, owner: &Mapping<T>) -> bool {
         match self.is_in_row {
             true => owner.checks_nested_fields || owner.section.adds_columns || owner.flattens(&self.path[0]),
-            false => owner.checks_nested_fields || self.is_checked_by_router(),
+            false => owner.checks_nested_fields || self.facts().is_checked_by_router,
         }
     }
 
-    /// The router rejects a value that has unmapped fields instead of its rows, unless a column stores it whole.
-    fn is_checked_by_router(&self) -> bool {
-        self.step.input.lacks_paths_of_rows() && self.step.input.outer_projection().is_some()
+    /// Returns whether the current field is outside the row of a change event.
+    fn is_metadata_of_change(&self) -> bool {
+        self.facts().is_change_event
+            && (self.step.input.topic.is_debezium() || !["after", "data"].contains(&&*self.path[0]))
     }
 
-    /// Returns whether the current field is in the metadata around the row of a change event.
-    fn is_in_envelope(&self) -> bool {
-        let input = self.step.input;
-        let is_event = || {
-            let is_of_debezium =
-                self.value.object().is_ok_and(|value| value.has("op") && has_event_objects(value));
-            is_of_debezium || change_tool(self.value.node().raw).is_some()
-        };
-        let is_metadata =
-            input.topic.is_debezium() || (!["after", "data"].contains(&&*self.path[0]) && is_event());
+    /// Returns whether the current field describes a change event or a CloudEvent.
+    fn is_metadata(&self) -> bool {
+        let facts = self.facts();
+        let is_data = ["data", "data_base64"].contains(&&*self.path[0]);
+        let is_beside_row = || self.path.len() > 1 && self.path.iter().all(|name| name != "after");
 
-        is_metadata && self.begins_at_value() && !self.step.mapping.section.is_debezium && input.has_rows()
+        self.is_metadata_of_change()
+            || (facts.is_cloud_event && !is_data)
+            || (facts.is_cloud_event_of_debezium && is_beside_row())
     }
 
     /// A column for the whole value maps every field, even in a record without rows.
     fn is_rejected(&self) -> bool {
-        self.owners().chain(self.readers()).any(|(_, mapping)| mapping.is_strict())
-            && !self.step.input.mappings().any(|(_, mapping)| mapping.stores_whole_value())
+        let input = self.step.input;
+        let owners = self.facts().owners.iter().map(|(_, owner, _)| *owner);
+
+        owners.chain(self.readers()).any(Mapping::is_strict)
+            && input.delete_count == 0
+            && !input.mappings().any(|(_, mapping)| mapping.stores_whole_value())
     }
 
     fn is_ignored_by_readers(&self) -> bool {
-        self.readers().next().is_some() && self.readers().all(|(_, reader)| self.ignores(reader))
+        self.readers().next().is_some() && self.readers().all(|reader| self.ignores(reader))
     }
 
-    fn readers(&self) -> impl Iterator<Item = (usize, &'s Mapping<T>)> {
-        self.step
-            .input
-            .mappings()
-            .filter(|(_, mapping)| self.coverage_by(mapping, &self.path[..1]) != Coverage::None)
+    fn readers(&self) -> impl Iterator<Item = &'s Mapping<T>> {
+        let mappings = self.step.input.mappings().map(|(_, mapping)| mapping);
+        mappings.filter(|mapping| self.coverage_by(mapping, &self.path[..1]) != Coverage::None)
     }
 }
 
 /// Returns whether a field holds data. An empty object does only if its schema declares a record, such as a
 /// member of a `oneof` that has no fields.
 fn holds_data(node: JsonNode<'_>) -> bool {
-    match json::fields(node.raw) {
-        Ok(fields) if fields.is_empty() => node.schema.is_some_and(|schema| schema.fields().is_some()),
+    match node.raw.strip_prefix('{') {
+        Some(rest) if rest.trim_ascii_start() == "}" => node.schema.is_some_and(|of| of.fields().is_some()),
         _ => !json::is_null_or_empty_array(node.raw),
     }
 }
