@@ -13,6 +13,12 @@ use crate::config::{Command, OperationMapping, Template};
 use crate::number;
 use crate::operation::{Change, Expiry, FIELDS_MAX, Field, Operation, RESERVED_PREFIX};
 
+/// The end of 1970-01-01, in epoch milliseconds.
+const FIRST_REAL_EXPIRY_MS: i64 = 86_400_000;
+const PLACEHOLDER_EXPIRY: &str = "the time is on or before 1970-01-01, which would delete the key but may stand for \
+    no expiry. Use when to give such records an operation without expire_at, or the command del. See \
+    \"Expiry\" in docs/guides/redis.md";
+
 type Checked<T> = Result<T, Box<BadRecord>>;
 
 /// Collects the operations and the bad records of some records of one topic.
@@ -138,6 +144,10 @@ impl<'b> RowEncoder<'_, '_, 'b> {
             Extracted::Null if mapping.persists => Ok(Expiry::Never),
             Extracted::Missing | Extracted::Null => return Ok(fixed),
         };
+
+        if matches!(expiry, Ok(Expiry::At(time)) if time < FIRST_REAL_EXPIRY_MS) {
+            self.row.doubt(index, PLACEHOLDER_EXPIRY);
+        }
         expiry.map(Some).map_err(|fault| self.bad_value(index, &fault))
     }
 

@@ -57,6 +57,8 @@ pub struct Selection {
     pub reads_through_null: bool,
     /// The index of a value that is [`Extracted::Missing`] if a record lacks it, even with `optional = true`.
     pub stays_missing: Option<usize>,
+    /// The index of a time that is null if a record has a placeholder for it, such as `0001-01-01` or `""`.
+    pub optional_time: Option<usize>,
     /// Whether a tombstone is a bad record, whatever `delete` says.
     pub rejects_tombstones: bool,
 }
@@ -97,6 +99,7 @@ impl Selection {
         let mut mapping = Mapping::of(section, Arc::new(table))?;
         mapping.unlisted_csv_fields.clone_from(&self.unlisted_csv_fields);
         mapping.optional.retain(|index| Some(*index) != self.stays_missing);
+        mapping.placeholder_columns.extend(self.optional_time.map(|index| (index, true)));
         if !self.reads_through_null {
             mapping.null_groups.clear();
         }
@@ -294,6 +297,12 @@ impl<'b> ExtractedRow<'_, 'b> {
     /// Returns whether a listed value is missing because Debezium has replaced it with its placeholder.
     pub fn is_partial(&self) -> bool {
         self.row.is_partial
+    }
+
+    /// Makes the record bad because a value is ambiguous, unless it has another error. `why` names the option
+    /// that decides.
+    pub fn doubt(&self, index: usize, why: &str) {
+        self.step.doubt_column(index, || why.to_owned());
     }
 
     /// Returns the value with this index in [`Selection::values`].

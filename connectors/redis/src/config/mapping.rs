@@ -223,6 +223,7 @@ impl OperationMapping {
                 unlisted_csv_fields: options.unlisted_csv_fields(),
                 reads_through_null: command == Command::Hset,
                 stays_missing: expiry_index,
+                optional_time: expire_at,
                 rejects_tombstones: options.delete.is_none() && !is_debezium,
             },
         })

@@ -33,6 +33,8 @@ pub(super) enum Condition {
     OneOf(Vec<AcceptedValue>),
     /// The field is present and not null, or the opposite.
     Exists(bool),
+    /// Like `Exists(true)`, in a filter that deletes or skips. A [placeholder](super::placeholder) is no value.
+    IsSet,
     Matches(Regex),
     /// The field is a number whose comparison with this one has one of these results.
     Bound(String, &'static [Ordering]),
@@ -48,7 +50,7 @@ pub(super) struct AcceptedValue {
 }
 
 /// What a record has at a field path. It is never null.
-pub(super) enum FoundField<'b> {
+pub(crate) enum FoundField<'b> {
     Json(JsonNode<'b>),
     Text(Cow<'b, str>),
     /// A value of a CSV line.
@@ -132,6 +134,7 @@ impl Condition {
 
             (Self::Exists(exists), FoundField::Csv { is_blank: true, is_text: false, .. }) => !exists,
             (Self::Exists(exists), _) => *exists,
+            (Self::IsSet, _) => !matches!(found, FoundField::Csv { is_blank: true, is_text: false, .. }),
 
             (Self::Matches(pattern), _) => found.has_text(is_debezium, |text| pattern.is_match(text)),
 
@@ -158,7 +161,14 @@ impl AcceptedValue {
     }
 
     fn is(&self, text: &str) -> bool {
-        self.text == text || (self.is_number && Decimal::parse(&self.text) == Decimal::parse(text))
+        self.text == text
+            || (self.is_number && Decimal::parse(&self.text) == Decimal::parse(text))
+            || self.boolean.is_some_and(|boolean| text == if boolean { "1" } else { "0" })
+    }
+
+    /// Returns whether one value of a record can be both this one and another.
+    pub(super) fn overlaps(&self, other: &Self) -> bool {
+        self.is(&other.text) || other.is(&self.text)
     }
 
     /// Returns whether a CSV value is this one, in any spelling that a column of its type accepts.
@@ -177,7 +187,7 @@ fn unpadded(text: &str) -> &str {
 }
 
 impl<'b> FoundField<'b> {
-    pub(super) fn of_node(node: JsonNode<'b>) -> Option<Self> {
+    pub(crate) fn of_node(node: JsonNode<'b>) -> Option<Self> {
         (!value::is_null(node.raw)).then_some(Self::Json(node))
     }
 
@@ -201,7 +211,7 @@ impl<'b> FoundField<'b> {
     }
 
     /// Returns whether the text passes a test, either as the record has it or after it has been decoded.
-    fn has_text(&self, is_debezium: bool, passes: impl Fn(&str) -> bool) -> bool {
+    pub(super) fn has_text(&self, is_debezium: bool, passes: impl Fn(&str) -> bool) -> bool {
         self.text().is_some_and(|text| passes(&text))
             || self.decoded_text(is_debezium).is_some_and(|text| passes(&text))
     }

@@ -10,6 +10,7 @@ pub(crate) mod exclusions;
 mod field_path;
 mod format;
 pub(crate) mod naming;
+mod placeholder;
 pub(crate) mod quoting;
 mod raw_section;
 pub(crate) mod router;
@@ -28,6 +29,7 @@ use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visitor};
 
 pub(crate) use column::ColumnOptions;
+pub(crate) use condition::FoundField;
 pub(crate) use field_path::FieldPath;
 pub use section::TableMappingSection;
 pub(crate) use section::{TruncateAction, WriteMode};

@@ -33,6 +33,8 @@ pub(crate) struct FilterInput<'i, 'b> {
     pub(crate) is_debezium: bool,
     /// This is `None` unless the topic has CSV.
     pub(crate) csv: Option<&'i CsvFields<'i>>,
+    /// The [marks](RecordFilter::marks) whose columns cannot store an empty string.
+    pub(crate) typed_marks: &'i [FieldPath],
 }
 
 /// What a filter must know to read the values of a CSV line as the columns do.
@@ -87,12 +89,33 @@ impl RecordFilter {
         self.listed_values().filter(|(_, values)| values.len() == 1).map(|(place, _)| place)
     }
 
-    /// Returns the field paths that `exists` tests, each with its argument.
-    pub(crate) fn existence_tests(&self) -> impl Iterator<Item = (&FieldPath, bool)> {
-        self.0.iter().filter_map(|(place, condition)| match condition {
-            Condition::Exists(exists) => Some((place, *exists)),
-            _ => None,
-        })
+    /// Returns the field paths that must be missing or null.
+    pub(crate) fn absent_paths(&self) -> impl Iterator<Item = &FieldPath> {
+        self.0.iter().filter(|(_, test)| matches!(test, Condition::Exists(false))).map(|(place, _)| place)
+    }
+
+    /// Turns this into a filter that deletes or skips records.
+    pub(super) fn into_destructive(mut self) -> Self {
+        for (place, condition) in &mut self.0 {
+            let is_field = match place {
+                FieldPath::Record(Path::Value(path) | Path::Key(path)) => !path.is_empty(),
+                _ => matches!(place, FieldPath::Record(Path::Header(_))),
+            };
+            if is_field && matches!(condition, Condition::Exists(true)) {
+                *condition = Condition::IsSet;
+            }
+        }
+        self
+    }
+
+    /// Returns the *marks* of a filter that deletes or skips, which are the fields that only have to exist.
+    pub(crate) fn marks(&self) -> impl Iterator<Item = &FieldPath> {
+        self.0.iter().filter(|(_, test)| matches!(test, Condition::IsSet)).map(|(place, _)| place)
+    }
+
+    /// Returns a mark of a matching record that may be a placeholder, with a description of its value.
+    pub(crate) fn doubtful_mark(&self, input: FilterInput<'_, '_>) -> Option<(&FieldPath, &'static str)> {
+        self.marks().find_map(|place| Some((place, input.find(place).ok()??.doubt(input.is_debezium)?)))
     }
 
     /// Returns a filter that has only the conditions on some field paths.
@@ -103,9 +126,9 @@ impl RecordFilter {
     /// Returns whether it is certain that no record can match both filters.
     pub(super) fn excludes(&self, other: &Self) -> bool {
         self.listed_values().any(|(place, values)| {
-            other
-                .listed_values()
-                .any(|(same, others)| place == same && !values.iter().any(|value| others.contains(value)))
+            other.listed_values().any(|(same, others)| {
+                place == same && !values.iter().any(|value| others.iter().any(|other| other.overlaps(value)))
+            })
         })
     }
 
@@ -116,7 +139,12 @@ impl RecordFilter {
             if input.value.is_none() && is_in_value(place) {
                 continue;
             }
-            match condition.is_met_by(input.find(place)?.as_ref(), input.is_debezium) {
+
+            let mut found = input.find(place)?;
+            if matches!(condition, Condition::IsSet) {
+                found.take_if(|found| found.is_absent(input.typed_marks.contains(place), input.is_debezium));
+            }
+            match condition.is_met_by(found.as_ref(), input.is_debezium) {
                 Some(true) => {}
                 Some(false) => return Ok(false),
                 // Another condition may still show that the record is of a kind whose field means something

@@ -22,6 +22,8 @@ pub(crate) struct Schema {
     pub(crate) logical_type: LogicalType,
     /// Whether the value can hold records whose names are lost, as in an Avro union.
     pub(crate) hides_type_names: bool,
+    /// The label that a proto3 enum has if its field is not set.
+    pub(crate) unset_label: Option<String>,
 }
 
 /// What a value means, whatever its encoding is. It determines the type of a new column.
@@ -189,7 +191,7 @@ impl Schema {
     }
 
     pub(crate) fn new(encoding: Encoding, logical_type: LogicalType) -> Self {
-        Self { name: None, encoding, logical_type, hides_type_names: false }
+        Self { name: None, encoding, logical_type, hides_type_names: false, unset_label: None }
     }
 
     pub(crate) fn named(self, name: Option<&str>) -> Self {

@@ -62,6 +62,8 @@ pub struct Mapping<T> {
     /// The columns that become null if their field path leads through a null. A group is one column, or the
     /// parameters of one expression.
     pub(crate) null_groups: Vec<Range<usize>>,
+    /// The columns that get NULL for a certain placeholder, each with whether `""` is one.
+    pub(crate) placeholder_columns: Vec<(usize, bool)>,
     /// The columns whose values can contain excluded fields, each with the fields to cut out.
     pub(crate) cuts: Vec<(usize, Exclusions)>,
     /// The parts that the mapping reads of the value that surrounds its rows.
@@ -214,6 +216,7 @@ impl<T: Table> Mapping<T> {
             optional: Vec::new(),
             covered_by_optional: Vec::new(),
             null_groups: Vec::new(),
+            placeholder_columns: Vec::new(),
             cuts: Vec::new(),
             outer_projection: Projection::default(),
             section: section.clone(),

@@ -145,6 +145,7 @@ impl<'b> RowBuilder<'b> {
         self.fill_cells(step)?;
         if is_write {
             self.cut_excluded_fields(step);
+            self.clear_placeholders(step);
             self.complete_written_row(step).map_err(reject)?;
         }
         if mapping.section.removes_null_characters {

@@ -1,5 +1,4 @@
-//! Warns about conditions that take a default value or a missing field for real data, and so delete or drop
-//! the wrong records.
+//! Warns about conditions that take a missing field for real data, and so delete or drop the wrong records.
 
 use oncesink_engine::Record;
 use oncesink_engine::internal::path::Path;
@@ -50,11 +49,10 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
     always_met.iter().filter(|_| is_proven).map(ExistenceTest::warning).chain(hidden).collect()
 }
 
-/// One `exists` of `delete_when` or of a skip mapping.
+/// One `exists = false` of `delete_when` or of a skip mapping.
 struct ExistenceTest<'t> {
     option: &'static str,
     path: &'t FieldPath,
-    exists: bool,
     /// The conditions on that path.
     filter: RecordFilter,
 }
@@ -67,29 +65,27 @@ fn existence_tests<T: Table>(topic: &TopicRoutes<T>) -> Vec<ExistenceTest<'_>> {
 
     let mut tests = Vec::new();
     for (option, filter) in filters {
-        for (path, exists) in filter.existence_tests() {
-            tests.push(ExistenceTest { option, path, exists, filter: filter.only(|other| other == path) });
+        for path in filter.absent_paths() {
+            tests.push(ExistenceTest { option, path, filter: filter.only(|other| other == path) });
         }
     }
     tests
 }
 
 impl ExistenceTest<'_> {
-    /// Returns whether a record meets the test only by a default value, or by lacking the field altogether.
+    /// Returns whether a record meets the test only by lacking the field altogether.
     fn is_met_without_data(&self, input: FilterInput<'_, '_>) -> bool {
         let is_null = || match (self.path, input.value) {
             (FieldPath::Record(Path::Value(path)), Some(value)) => matches!(value.json_at(path), Ok(Some(_))),
             _ => false,
         };
-        self.filter.fits(input) == Ok(true)
-            && if self.exists { is_blank(input, self.path) } else { !is_null() }
+        self.filter.fits(input) == Ok(true) && !is_null()
     }
 
     fn warning(&self) -> NamedWarning {
-        let Self { option, path, exists, .. } = self;
-        let state = if *exists { "0, false or empty" } else { "missing" };
+        let Self { option, path, .. } = self;
         let text = format!(
-            "{option}: {path} is {state} in every sampled record, so each of them meets exists = {exists}. See \
+            "{option}: {path} is missing in every sampled record, so each of them meets exists = false. See \
              \"Conditions\" in docs/guides/filtering-and-routing.md"
         );
         NamedWarning { name: format!("{option} {path}"), text }

@@ -3,11 +3,12 @@
 //! [`topic::RecordRouter`] decodes a record and tests the `when` conditions. [`step`] splits the record into
 //! steps for each mapping that takes it. [`records::RecordReader`] then builds the row of each step.
 
-mod csv_fields;
 mod doubt;
 mod envelopes;
 mod excluded;
 pub(crate) mod records;
+mod removals;
 pub(crate) mod step;
+mod tested_fields;
 pub(crate) mod topic;
 mod unread;

@@ -97,11 +97,14 @@ pub(crate) struct TopicRoutes<T> {
     pub(crate) targets: Vec<usize>,
     /// Whether a record can be bad for a field that the check of its rows does not see.
     pub(super) may_leave_fields: bool,
+    /// See [`FilterInput::typed_marks`].
+    pub(super) typed_marks: Vec<FieldPath>,
 }
 
 impl<T: Table> TopicRoutes<T> {
     pub(crate) fn new(sections: Vec<TableRoute<T>>, targets: Vec<usize>) -> Self {
-        let mut topic = Self { sections, targets, may_leave_fields: false };
+        let mut topic = Self { sections, targets, may_leave_fields: false, typed_marks: Vec::new() };
+        topic.find_columns_of_marks();
 
         let reads_parts = |mapping: &Mapping<T>| {
             mapping.section.rows.is_some()
@@ -130,7 +133,7 @@ impl<T: Table> TopicRoutes<T> {
     }
 
     /// Returns every `when` and `delete_when`.
-    fn filters(&self) -> impl Iterator<Item = &RecordFilter> {
+    pub(super) fn filters(&self) -> impl Iterator<Item = &RecordFilter> {
         let deletes = self.mappings().flat_map(|mapping| &mapping.section.delete_when);
         self.sections.iter().map(TableRoute::when).chain(deletes)
     }
@@ -243,7 +246,14 @@ impl<T: Table> TopicRoutes<T> {
         key: &Result<RecordKey<'b>, RecordError>,
         error: RecordError,
     ) -> RecordResult {
-        let input = FilterInput { record, value: None, key, is_debezium: self.is_debezium(), csv: None };
+        let input = FilterInput {
+            record,
+            value: None,
+            key,
+            is_debezium: self.is_debezium(),
+            csv: None,
+            typed_marks: &[],
+        };
         // A condition that cannot be evaluated does not rule its mapping out.
         let may_match = |section: &&TableRoute<T>| section.when().fits(input) != Ok(false);
 
@@ -427,7 +437,14 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     ) -> RecordResult {
         let key = &self.decode_key(record);
         let topic = self.topic;
-        let tested = FilterInput { record, value: None, key, is_debezium: self.is_debezium, csv: None };
+        let tested = FilterInput {
+            record,
+            value: None,
+            key,
+            is_debezium: self.is_debezium,
+            csv: None,
+            typed_marks: &[],
+        };
         let input = &RoutedValue {
             topic,
             matched: &[],
@@ -511,7 +528,14 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     ) -> RecordResult {
         let topic = self.topic;
         let csv = self.csv.clone();
-        let input = FilterInput { record, value, key, is_debezium: self.is_debezium, csv: csv.as_deref() };
+        let input = FilterInput {
+            record,
+            value,
+            key,
+            is_debezium: self.is_debezium,
+            csv: csv.as_deref(),
+            typed_marks: &topic.typed_marks,
+        };
         let reject = |error| topic.reject(record, error);
 
         self.match_mappings(input).map_err(reject)?;
@@ -532,7 +556,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             delete_count = self.put_deletes_first(input).map_err(reject)?;
         }
 
-        on_value(&RoutedValue {
+        let routed = RoutedValue {
             topic,
             matched: &self.matched,
             delete_count,
@@ -542,7 +566,9 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             nth,
             tested: input,
             doubt: &self.doubt,
-        })
+        };
+        routed.note_doubtful_removals();
+        on_value(&routed)
     }
 
     /// Fills `matched` with the mappings that take a value, up to and including the first one that skips it.

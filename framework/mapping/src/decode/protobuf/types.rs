@@ -66,7 +66,14 @@ impl MessageTypeBuilder<'_> {
         let schema = declared.kind().as_message().and_then(|message| self.below(message, height));
         // A message inside itself has no schema, so the names of its types are lost.
         let hides_type_names = matches!(of, FieldType::Message(_));
-        let schema = schema.unwrap_or_else(|| Arc::new(Schema { hides_type_names, ..plain(value) }));
+        let unset_label = match (&of, self.count(declared)) {
+            (FieldType::Scalar(ScalarType::Enum(names)), FieldPresence::Implicit) => {
+                Some(names.first.clone())
+            }
+            _ => None,
+        };
+        let schema =
+            schema.unwrap_or_else(|| Arc::new(Schema { hides_type_names, unset_label, ..plain(value) }));
         let form = match &of {
             FieldType::Scalar(scalar) => scalar.form(),
             FieldType::Message(_) if declared.is_group() => GROUP,

@@ -3,6 +3,8 @@
 use std::ops::Range;
 
 use super::RowBuilder;
+use crate::config::FoundField;
+use crate::decode::document::JsonNode;
 use crate::decode::object::FieldValue;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
@@ -31,6 +33,36 @@ impl<'b> RowBuilder<'b> {
             if self.cells[group.clone()].iter().any(Option::is_none) && self.is_cleared(step, group) {
                 group.clone().for_each(|column| self.imply_null(column, NullCause::NullObject));
             }
+        }
+    }
+
+    /// Sets the cells to null whose fields have a placeholder that stands for no value.
+    #[inline]
+    pub(super) fn clear_placeholders<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+        let mapping = step.mapping;
+        for (column, is_typed) in &mapping.placeholder_columns {
+            let sources = mapping.sources[*column].iter().flat_map(ColumnSource::each);
+            let found = sources.filter_map(|source| self.field_of(step, source)).find_map(|field| {
+                FoundField::of_node(JsonNode { raw: self.arena.json(field.value), schema: field.schema })
+            });
+
+            if found.is_some_and(|found| found.is_absent(*is_typed, mapping.section.is_debezium)) {
+                self.cells[*column] = Some(Value::Null);
+            }
+        }
+    }
+
+    /// Returns the field that a source finds in the value, before it is converted.
+    pub(super) fn field_of<T: Table>(
+        &self,
+        step: &RowStep<'_, 'b, T>,
+        source: &ColumnSource,
+    ) -> Option<FieldValue<'b>> {
+        match source {
+            ColumnSource::Field(slot) => self.fields.values[*slot],
+            ColumnSource::Below(slot, path) => self.fields.values[*slot]?.below(path),
+            ColumnSource::Value(path) => step.input.value?.value_at(path).ok()?,
+            _ => None,
         }
     }
 
