@@ -59,6 +59,8 @@ pub struct Selection {
     pub stays_missing: Option<usize>,
     /// The index of a time that is null if a record has a placeholder for it, such as `0001-01-01` or `""`.
     pub optional_time: Option<usize>,
+    /// Whether the values overwrite those of earlier records.
+    pub overwrites: bool,
     /// Whether a tombstone is a bad record, whatever `delete` says.
     pub rejects_tombstones: bool,
 }
@@ -103,6 +105,7 @@ impl Selection {
         if !self.reads_through_null {
             mapping.null_groups.clear();
         }
+        mapping.overwrites = self.overwrites;
 
         for (index, (converter, (_, kind))) in mapping.converters.iter_mut().zip(values).enumerate() {
             converter.times = converter.times.or(units[index]);

@@ -35,7 +35,7 @@ pub(crate) struct OperationMapping {
     pub(crate) is_expiry_optional: bool,
     /// Whether a null as the record's expiry removes the key's expiry.
     pub(crate) persists: bool,
-    /// Whether tombstones or delete events delete something.
+    /// Whether tombstones, delete events or null rows delete something.
     pub(crate) deletes: bool,
     pub(crate) selection: Selection,
 }
@@ -215,7 +215,7 @@ impl OperationMapping {
             expire_at,
             is_expiry_optional: expiry_source.is_some_and(|source| source["optional"] == true),
             persists: command == Command::Hset && expiry_index.is_some() && options.expire.is_none(),
-            deletes,
+            deletes: deletes || options.null_rows.as_deref() == Some("delete"),
             selection: Selection {
                 name,
                 section: serde_json::from_value(section).map_err(|error| error.to_string())?,
@@ -224,6 +224,7 @@ impl OperationMapping {
                 reads_through_null: command == Command::Hset,
                 stays_missing: expiry_index,
                 optional_time: expire_at,
+                overwrites: matches!(command, Command::Set | Command::Hset | Command::Zadd),
                 rejects_tombstones: options.delete.is_none() && !is_debezium,
             },
         })
@@ -267,6 +268,7 @@ fn table_mapping(
     let mut mapping = json!({
         "when": options.when,
         "rows": options.rows,
+        "null_rows": options.null_rows,
         "format": options.format,
         "flattened": options.flattened,
         "delete_events": options.delete_events,

@@ -147,6 +147,7 @@ struct OperationOptions {
     ignore_key_fields: Option<Vec<String>>,
     when: Option<Value>,
     rows: Option<String>,
+    null_rows: Option<String>,
     format: Option<String>,
     truncate: Option<TruncateOption>,
     flattened: Option<String>,
@@ -201,6 +202,7 @@ impl OperationOptions {
             ("zone", self.zone.is_some(), command != Skip, None),
             ("times", self.times.is_some(), command != Skip, None),
             ("rows", self.rows.is_some(), command != Skip, None),
+            ("null_rows", self.null_rows.is_some(), is(&[Set, Hset, Zadd]), None),
             ("delete", self.delete.is_some(), command != Skip, None),
             ("ignore_key_fields", self.ignore_key_fields.is_some(), is(&[Set, Del, Hset, Zadd]), None),
         ];

@@ -32,7 +32,7 @@ pub(crate) use column::ColumnOptions;
 pub(crate) use condition::FoundField;
 pub(crate) use field_path::FieldPath;
 pub use section::TableMappingSection;
-pub(crate) use section::{TruncateAction, WriteMode};
+pub(crate) use section::{NullRowsAction, TruncateAction, WriteMode};
 pub(crate) use when::{CsvFields, FilterInput, RecordFilter};
 
 use crate::config::naming::FieldNaming;

@@ -38,6 +38,8 @@ pub struct TableMappingSection {
     pub(crate) flatten: Option<String>,
     /// The path to the rows within the record's value.
     pub(crate) rows: Option<Vec<String>>,
+    /// What a null at or above that path does to the stored rows.
+    pub(crate) null_rows: Option<NullRowsAction>,
     /// `unwrap_value`: whether the Kafka Connect envelope of a value is unwrapped.
     pub(crate) unwraps_value: Option<bool>,
     /// `unwrap_key`: whether the Kafka Connect envelope of a key is unwrapped.
@@ -105,6 +107,14 @@ pub(crate) enum WriteMode {
     Skip,
 }
 
+/// The values of the option `null_rows`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum NullRowsAction {
+    Keep,
+    Delete,
+}
+
 /// What a truncate event does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -150,7 +160,12 @@ impl TableMappingSection {
 
     /// Returns whether some records delete their row, or mark it as deleted.
     pub(crate) fn has_deleting_records(&self) -> bool {
-        self.config.delete == Some(TombstoneAction::Tombstone) || self.delete_when.is_some()
+        self.config.delete == Some(TombstoneAction::Tombstone) || self.deletes_by_value()
+    }
+
+    /// Returns whether a record with a value can delete its rows, other than as a change event.
+    pub(crate) fn deletes_by_value(&self) -> bool {
+        self.delete_when.is_some() || self.null_rows == Some(NullRowsAction::Delete)
     }
 
     /// Returns the conditions of `when` and `delete_when`.

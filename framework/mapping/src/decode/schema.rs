@@ -22,6 +22,8 @@ pub(crate) struct Schema {
     pub(crate) logical_type: LogicalType,
     /// Whether the value can hold records whose names are lost, as in an Avro union.
     pub(crate) hides_type_names: bool,
+    /// Whether this is a Protobuf message with fields. Its null only says that the message is not set.
+    pub(crate) is_message: bool,
     /// The label that a proto3 enum has if its field is not set.
     pub(crate) unset_label: Option<String>,
 }
@@ -191,7 +193,14 @@ impl Schema {
     }
 
     pub(crate) fn new(encoding: Encoding, logical_type: LogicalType) -> Self {
-        Self { name: None, encoding, logical_type, hides_type_names: false, unset_label: None }
+        Self {
+            name: None,
+            encoding,
+            logical_type,
+            hides_type_names: false,
+            is_message: false,
+            unset_label: None,
+        }
     }
 
     pub(crate) fn named(self, name: Option<&str>) -> Self {

@@ -37,6 +37,8 @@ pub struct Mapping<T> {
     pub mode: Mode,
     /// The indices of the key columns, in the order of the configuration.
     pub key: Vec<usize>,
+    /// Whether a record overwrites what earlier ones have stored, so that a missed removal leaves outdated data.
+    pub(crate) overwrites: bool,
     pub(crate) section: TableMappingSection,
     pub(crate) merge: MergeRules,
     pub(crate) unknown: UnknownFieldPolicy,
@@ -62,6 +64,8 @@ pub struct Mapping<T> {
     /// The columns that become null if their field path leads through a null. A group is one column, or the
     /// parameters of one expression.
     pub(crate) null_groups: Vec<Range<usize>>,
+    /// The NOT NULL columns of an update whose field path can lead through a null, without the option `optional`.
+    pub(crate) unclearable: Vec<usize>,
     /// The columns that get NULL for a certain placeholder, each with whether `""` is one.
     pub(crate) placeholder_columns: Vec<(usize, bool)>,
     /// The columns whose values can contain excluded fields, each with the fields to cut out.
@@ -149,7 +153,7 @@ impl<T: Table> Mapping<T> {
         mapping.find_sources(&section)?;
         // With `delete_when`, a soft delete does not need tombstones, which may be unable to name their row.
         let mut key_sources = mapping.key.iter().flat_map(|column| &mapping.sources[*column]);
-        if section.delete_when.is_some()
+        if section.deletes_by_value()
             && section.soft.is_some()
             && !key_sources.all(ColumnSource::is_outside_value)
         {
@@ -198,6 +202,7 @@ impl<T: Table> Mapping<T> {
 
         Ok(Self {
             mode: config.mode,
+            overwrites: config.mode.folds() || section.write_mode == WriteMode::Replace,
             key,
             unknown,
             tombstones: match config.delete {
@@ -217,6 +222,7 @@ impl<T: Table> Mapping<T> {
             covered_by_optional: Vec::new(),
             null_groups: Vec::new(),
             placeholder_columns: Vec::new(),
+            unclearable: Vec::new(),
             cuts: Vec::new(),
             outer_projection: Projection::default(),
             section: section.clone(),

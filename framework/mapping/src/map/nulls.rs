@@ -9,19 +9,26 @@ use std::ops::Range;
 
 use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::source::ColumnSource;
+use crate::config::quoting::toml_key;
 use crate::table::column::{AcceptedValueKind, Table};
 
 impl<T: Table> Mapping<T> {
-    /// Sets `null_groups` and `covered_by_optional`. The sources and the expressions must be known.
+    /// Sets `null_groups`, `unclearable` and `covered_by_optional`. The sources and the expressions must be known.
     pub(crate) fn choose_nullable_cells(&mut self) {
         let stored = (0..self.sources.len()).filter(|column| !self.merge.is_parameter(*column));
-        let nullable = Vec::from_iter(stored.filter(|column| self.accepts_implied_null(*column)));
+        let (not_null, nullable): (Vec<usize>, Vec<usize>) =
+            stored.filter(|column| self.is_ordinary(*column)).partition(|column| self.is_not_null(*column));
 
         // An insert gives the column its default, which leaves no outdated value behind.
         let clears = self.mode.folds();
         let groups = nullable.iter().map(|column| self.cells_of(*column));
         let groups = groups.filter(|cells| clears && cells.clone().any(|cell| self.has_nested_path(cell)));
         self.null_groups = groups.collect();
+
+        let undecided = not_null.iter().filter(|column| clears && self.own_optional(**column).is_none());
+        let cells = undecided.flat_map(|column| self.cells_of(*column));
+        self.unclearable =
+            cells.filter(|cell| self.has_nested_path(*cell) && self.own_optional(*cell).is_none()).collect();
 
         let covered = nullable.iter().filter(|column| self.is_covered_by_optional(**column));
         let cells = covered.flat_map(|column| self.cells_of(*column));
@@ -34,17 +41,20 @@ impl<T: Table> Mapping<T> {
         self.merge.expression(column).map_or(column..column + 1, |expression| expression.parameters.clone())
     }
 
-    fn accepts_implied_null(&self, column: usize) -> bool {
+    fn is_not_null(&self, column: usize) -> bool {
         let definition = &self.real_table().columns()[column];
-        let is_not_null = definition.not_null
+        definition.not_null
             || definition.required
-            || self.table.behaviour().not_null_columns.contains(&column);
+            || self.table.behaviour().not_null_columns.contains(&column)
+    }
+
+    fn is_ordinary(&self, column: usize) -> bool {
         let has_special_role = self.key.contains(&column)
             || self.merge.version == Some(column)
             || self.merge.sums.contains(&column)
             || self.unknown == UnknownFieldPolicy::Column(column);
 
-        !is_not_null && !has_special_role && definition.takes != AcceptedValueKind::Unsupported
+        !has_special_role && self.real_table().columns()[column].takes != AcceptedValueKind::Unsupported
     }
 
     fn has_nested_path(&self, cell: usize) -> bool {
@@ -69,8 +79,18 @@ impl<T: Table> Mapping<T> {
         section.optional && !has_default && self.own_optional(column) != Some(false) && !is_named_elsewhere()
     }
 
+    /// Returns the name of a column's or a parameter's entry in `columns`, for use in a message.
+    pub(super) fn entry_name(&self, column: usize) -> String {
+        let name = &self.table.columns()[column].name;
+        match self.section.columns.get(name).and_then(|entry| entry.value.field.as_ref()) {
+            // A value of a target without tables is named after its own option.
+            _ if self.is_selection() => name.clone(),
+            parameter => format!("columns.{}", toml_key(parameter.unwrap_or(name))),
+        }
+    }
+
     /// Returns the option `optional` in the entry of a column or a parameter.
-    fn own_optional(&self, column: usize) -> Option<bool> {
+    pub(super) fn own_optional(&self, column: usize) -> Option<bool> {
         let name = &self.table.columns()[column].name;
         // The entry of a computed column is only in the section that the user wrote.
         let mut computed =

@@ -8,7 +8,7 @@ use super::matcher::NameMatcher;
 use super::projection::Projection;
 use crate::config::naming::FieldNaming;
 use crate::config::table_config::KeyFrom;
-use crate::config::{ColumnOptions, FieldPath, RecordFilter, TableMappingSection};
+use crate::config::{ColumnOptions, FieldPath, NullRowsAction, RecordFilter, TableMappingSection};
 use crate::convert::options::ValueConversion;
 use crate::decode::debezium::DELETED;
 use crate::dialect::capability::Class;
@@ -517,6 +517,12 @@ impl<T: Table> Mapping<T> {
                 && !self.is_in_before(source)
             {
                 return Err(self.tombstone_lacks_key(*index));
+            }
+            if self.section.null_rows == Some(NullRowsAction::Delete) && source.is_in_row() {
+                return Err(format!(
+                    "null_rows = \"delete\": key column {name} comes from a row, so a record without rows does not \
+                     say what to delete; take the key from outside the rows, or set null_rows = \"keep\""
+                ));
             }
             if self.replaces() && source.is_in_row() {
                 return Err(format!(

@@ -1,9 +1,25 @@
 //! Notes a doubt if a value would remove data that may have to stay, or keep data that may have to go.
 
 use oncesink_engine::Reason;
+use oncesink_engine::internal::path::Path;
 
 use super::step::RoutedValue;
+use super::topic::TableRoute;
+use crate::config::{FilterInput, NullRowsAction};
+use crate::decode::error::RecordError;
+use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::table::column::Table;
+
+impl<T: Table> Mapping<T> {
+    /// Returns whether a value deletes the rows that it would otherwise write.
+    pub(super) fn is_deleted_by(&self, input: FilterInput<'_, '_>) -> Result<bool, RecordError> {
+        let deletes_on_null = self.section.null_rows == Some(NullRowsAction::Delete);
+        if deletes_on_null && input.value.is_some_and(|value| self.has_null_rows(value)) {
+            return Ok(true);
+        }
+        self.section.delete_when.as_ref().map_or(Ok(false), |condition| condition.fits(input))
+    }
+}
 
 impl<T: Table> RoutedValue<'_, '_, T> {
     #[inline]
@@ -11,6 +27,61 @@ impl<T: Table> RoutedValue<'_, '_, T> {
         if self.delete_count > 0 || self.skip().is_some() {
             self.note_doubtful_mark();
         }
+        if self.value.is_none() {
+            self.note_missed_tombstone();
+        }
+    }
+
+    /// Notes a null in place of the rows, unless it is clear that the stored rows stay.
+    #[cold]
+    pub(super) fn note_null_rows(&self, mapping: &Mapping<T>, path: &[String]) {
+        // A running total has nothing to add.
+        let is_undecided =
+            mapping.overwrites && mapping.section.null_rows.is_none() && mapping.merge.sums.is_empty();
+        if !is_undecided || !self.value.is_some_and(|value| mapping.has_null_rows(value)) {
+            return;
+        }
+
+        let delete = match mapping.has_key_in_row() {
+            true => "",
+            false => ". To delete them, set null_rows = \"delete\"",
+        };
+        let message = format!(
+            "{}: rows = \"{}\" is null or leads through a null, which may mean that the stored rows were removed. \
+             To keep them, set null_rows = \"keep\"{delete}",
+            mapping.table.display(),
+            Path::Value(path.to_vec())
+        );
+        self.doubt.note(|| mapping.bad_record(self.record, Reason::Ambiguous, message, None));
+    }
+
+    /// Notes a tombstone that passes a mapping by only because it has no value for the condition to test.
+    fn note_missed_tombstone(&self) {
+        let is_deleted_from = |table: &T| {
+            let mut others = self.mappings().map(|(_, other)| other);
+            others.any(|other| {
+                other.tombstones == TombstonePolicy::Delete && other.table.display() == table.display()
+            })
+        };
+        let is_missed = |mapping: &&Mapping<T>| {
+            let when = &mapping.section.when;
+            mapping.overwrites
+                && mapping.section.config.delete.is_none()
+                && when.reads_value()
+                && when.fits(self.tested) == Ok(true)
+                && !is_deleted_from(&mapping.table)
+        };
+
+        let reached = self.matched.iter().copied().find(|nth| self.topic.sections[*nth].mapping().is_none());
+        let sections = self.topic.sections.iter().take(reached.unwrap_or(usize::MAX));
+        let Some(mapping) = sections.filter_map(TableRoute::mapping).find(is_missed) else { return };
+
+        let message = format!(
+            "{}: a record without a value cannot meet the condition in when, so the row with its key would stay. \
+             To delete that row, set delete = \"tombstone\". To keep it, set delete = \"none\"",
+            mapping.table.display()
+        );
+        self.doubt.note(|| mapping.bad_record(self.record, Reason::Ambiguous, message, None));
     }
 
     /// Notes a delete or a skip that only a placeholder may have caused.

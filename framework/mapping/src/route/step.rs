@@ -6,7 +6,7 @@ use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::doubt::Doubt;
 use super::topic::{TableRoute, TopicRoutes};
-use crate::config::{FieldPath, FilterInput, RecordFilter, TruncateAction};
+use crate::config::{FieldPath, FilterInput, NullRowsAction, RecordFilter, TruncateAction};
 use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, JsonNode, RowLocation};
 use crate::decode::error::RecordError;
@@ -41,7 +41,7 @@ pub(crate) struct RoutedValue<'i, 'b, T> {
     pub(super) topic: &'i TopicRoutes<T>,
     /// The indices of the mappings that take the value.
     pub(super) matched: &'i [usize],
-    /// The number of mappings at the front of `matched` whose `delete_when` the value meets.
+    /// The number of mappings at the front of `matched` whose rows the value deletes.
     pub(super) delete_count: usize,
     pub(crate) record: &'i Record<'b>,
     /// This is `None` for a tombstone.
@@ -81,7 +81,9 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
 
     /// Returns the condition of the mapping that skips this value, if there is one.
     pub(crate) fn skip(&self) -> Option<&'i RecordFilter> {
-        match &self.topic.sections[*self.matched.last()?] {
+        // The mappings of a tombstone are in reverse order.
+        let last = if self.value.is_some() { self.matched.last() } else { self.matched.first() };
+        match &self.topic.sections[*last?] {
             TableRoute::Skip(when) => Some(when),
             TableRoute::Write(_) => None,
         }
@@ -198,12 +200,16 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     ) -> RecordResult {
         let reject = |error| Box::new(mapping.reject(self.record, error, None));
         let Some(rows) = value.json_at(path).map_err(reject)? else {
+            self.note_null_rows(mapping, path);
             step((RowAction::Nothing, None), None)?;
             return self.check_nothing_is_lost(mapping, value, path);
         };
 
-        if mapping.replaces() {
+        let is_null = rows.raw == "null";
+        if mapping.replaces() && !(is_null && mapping.section.null_rows == Some(NullRowsAction::Keep)) {
             step((RowAction::Clear, None), None)?;
+        } else if is_null {
+            self.note_null_rows(mapping, path);
         }
 
         let write = |row| (RowAction::Write, Some(row));

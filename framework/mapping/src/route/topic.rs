@@ -339,7 +339,7 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
     is_debezium: bool,
     /// How the conditions read the values, if those are CSV.
     csv: Option<Rc<CsvFields<'t>>>,
-    /// Whether any mapping has `delete_when`.
+    /// Whether a value can delete the rows of any mapping.
     has_delete_conditions: bool,
     /// The indices of the mappings that take the current value, in the order of their steps.
     matched: Vec<usize>,
@@ -367,7 +367,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             splits_values: !topic.mappings().any(needs_whole_array),
             is_debezium: topic.is_debezium(),
             csv: topic.csv_fields(arena).map(Rc::new),
-            has_delete_conditions: topic.mappings().any(|mapping| mapping.section.delete_when.is_some()),
+            has_delete_conditions: topic.mappings().any(|mapping| mapping.section.deletes_by_value()),
             matched: Vec::new(),
             doubt: Doubt::default(),
         }
@@ -588,16 +588,14 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         Ok(())
     }
 
-    /// Moves the mappings whose `delete_when` matches to the front, and returns their number. They are put in
+    /// Moves the mappings whose rows the value deletes to the front, and returns their number. They are put in
     /// reverse order, so that child rows are deleted before their parents. For example, `[a, b, c]` becomes
     /// `[c, a, b]` if `a` and `c` delete.
     fn put_deletes_first(&mut self, input: FilterInput<'_, 'b>) -> Result<usize, RecordError> {
         let mut delete_count = 0;
         for position in 0..self.matched.len() {
             let mapping = self.topic.sections[self.matched[position]].mapping();
-            if let Some(condition) = mapping.and_then(|mapping| mapping.section.delete_when.as_ref())
-                && condition.fits(input)?
-            {
+            if mapping.map_or(Ok(false), |mapping| mapping.is_deleted_by(input))? {
                 self.matched[..=position].rotate_right(1);
                 delete_count += 1;
             }

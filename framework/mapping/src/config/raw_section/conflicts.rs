@@ -141,6 +141,11 @@ impl RawSection {
                 "mode = \"skip\" writes nothing; remove every option except when",
             ),
             (
+                self.null_rows.is_some()
+                    && (self.rows.is_none() || !(is_by_key(write_mode) || write_mode == WriteMode::Replace)),
+                "null_rows applies only to a mapping that has rows and updates or replaces them; remove it",
+            ),
+            (
                 write_mode == WriteMode::Replace && self.key.is_empty(),
                 "mode = \"replace\" needs the columns that the rows of one record share; write for instance key = [\"order_id\"]",
             ),

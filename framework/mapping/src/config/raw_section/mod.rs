@@ -13,7 +13,7 @@ use super::exclusions::Exclusions;
 use super::format::ValueFormat;
 use super::table_config::{KeyFrom, TableConfig, TombstoneAction, UnknownFields, rules};
 use super::{ColumnOptions, FieldPath, RecordFilter};
-use super::{TableMappingSection, TruncateAction, WriteMode};
+use super::{NullRowsAction, TableMappingSection, TruncateAction, WriteMode};
 use crate::config::naming::FieldNaming;
 use crate::config::router::RegexRouter;
 use crate::convert::options::{EpochUnitOption, JdbcSink};
@@ -129,6 +129,7 @@ pub(super) struct RawSection {
     null: Option<String>,
     flatten: Option<String>,
     rows: Option<FieldPath>,
+    null_rows: Option<NullRowsAction>,
     unwrap_value: Option<bool>,
     unwrap_key: Option<bool>,
     #[serde(default)]
@@ -294,6 +295,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             unwraps_value: written.unwrap_value,
             unwraps_key: written.unwrap_key,
             rows,
+            null_rows: written.null_rows,
             when: if write_mode == WriteMode::Skip { when.into_destructive() } else { when },
             delete_when: written.delete_when.map(RecordFilter::into_destructive),
             soft,

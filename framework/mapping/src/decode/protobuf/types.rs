@@ -57,7 +57,9 @@ impl MessageTypeBuilder<'_> {
         let mut numbers: Vec<_> = fields.iter().map(|field| field.number).zip(0..).collect();
         numbers.sort_unstable();
         let shape = self.shapes[place];
-        let schema = Arc::new(schema(declared, shape, &fields).named(Some(declared.full_name())));
+        let is_message = !matches!(shape, JsonForm::Known(_));
+        let schema = schema(declared, shape, &fields).named(Some(declared.full_name()));
+        let schema = Arc::new(Schema { is_message, ..schema });
         self.made[place] = Some((MessageType { fields, numbers, shape, schema }, height));
     }
 
@@ -72,8 +74,9 @@ impl MessageTypeBuilder<'_> {
             }
             _ => None,
         };
-        let schema =
-            schema.unwrap_or_else(|| Arc::new(Schema { hides_type_names, unset_label, ..plain(value) }));
+        let schema = schema.unwrap_or_else(|| {
+            Arc::new(Schema { hides_type_names, is_message: hides_type_names, unset_label, ..plain(value) })
+        });
         let form = match &of {
             FieldType::Scalar(scalar) => scalar.form(),
             FieldType::Message(_) if declared.is_group() => GROUP,

@@ -30,10 +30,66 @@ impl<'b> RowBuilder<'b> {
 
         // An expression is evaluated only if it has all of its parameters.
         for group in &step.mapping.null_groups {
-            if self.cells[group.clone()].iter().any(Option::is_none) && self.is_cleared(step, group) {
+            if self.cells[group.clone()].iter().any(Option::is_none)
+                && self.is_cleared(step, group)
+                && !self.keeps_for_unset_message(step, group)
+            {
                 group.clone().for_each(|column| self.imply_null(column, NullCause::NullObject));
             }
         }
+
+        for column in &step.mapping.unclearable {
+            if self.cells[*column].is_none() && self.is_cleared(step, &(*column..*column + 1)) {
+                step.doubt_column(*column, || {
+                    format!(
+                        "its field path leads through a null, but the column is NOT NULL. To keep the stored \
+                         value, set optional = false in {}",
+                        step.mapping.entry_name(*column)
+                    )
+                });
+            }
+        }
+    }
+
+    /// Returns whether a group stays as it is, because a Protobuf message on its path is not set. That can
+    /// mean a removal or no change, so the option `optional` must decide. With `true`, the cell is null already.
+    fn keeps_for_unset_message<T: Table>(&self, step: &RowStep<'_, 'b, T>, group: &Range<usize>) -> bool {
+        let mapping = step.mapping;
+        let is_unset = |column: &usize| {
+            let mut sources = mapping.sources[*column].iter().flat_map(ColumnSource::each);
+            self.cells[*column].is_none()
+                && sources.any(|source| self.leads_through_unset_message(step, source))
+        };
+        // A change event has all values of its row.
+        let Some(column) = group.clone().find(is_unset).filter(|_| !mapping.section.is_debezium) else {
+            return false;
+        };
+
+        let keeps = mapping.own_optional(column) == Some(false);
+        if !keeps {
+            step.doubt_column(column, || {
+                format!(
+                    "a Protobuf message on its field path is not set. In {}, set optional = true to write NULL, \
+                     or optional = false to keep the stored value",
+                    mapping.entry_name(column)
+                )
+            });
+        }
+        keeps
+    }
+
+    /// A message inside itself has no schema. Neither has an explicit null in a `google.protobuf.Struct`.
+    fn leads_through_unset_message<T: Table>(
+        &self,
+        step: &RowStep<'_, 'b, T>,
+        source: &ColumnSource,
+    ) -> bool {
+        let mut has_messages = false;
+        self.objects_on_path(step, source).any(|object| {
+            let is_message = object.schema.map_or(has_messages, |schema| schema.is_message);
+            has_messages = is_message && object.schema.is_none_or(|schema| schema.hides_type_names);
+            is_message && object.value.is_null()
+        })
     }
 
     /// Sets the cells to null whose fields have a placeholder that stands for no value.
@@ -92,15 +148,15 @@ impl<'b> RowBuilder<'b> {
     }
 
     fn leads_through_null<T: Table>(&self, step: &RowStep<'_, 'b, T>, source: &ColumnSource) -> bool {
-        self.objects_on_path(step, source).any(|(_, object)| object.value.is_null())
+        self.objects_on_path(step, source).any(|object| object.value.is_null())
     }
 
-    /// Returns the objects and the null that a source's path leads through, each with its depth from 0.
-    pub(crate) fn objects_on_path<'s, T: Table>(
+    /// Returns the objects and the null that a source's path leads through.
+    fn objects_on_path<'s, T: Table>(
         &self,
         step: &RowStep<'_, 'b, T>,
         source: &'s ColumnSource,
-    ) -> impl Iterator<Item = (usize, FieldValue<'b>)> + use<'s, 'b, T> {
+    ) -> impl Iterator<Item = FieldValue<'b>> + use<'s, 'b, T> {
         // The parts of a change event outside its row, such as `before`, are null for other reasons.
         let is_debezium = step.mapping.section.is_debezium;
         let (first, rest) = match source {
@@ -115,6 +171,6 @@ impl<'b> RowBuilder<'b> {
             _ => (None, &[][..]),
         };
 
-        (0..rest.len()).map_while(move |depth| Some((depth, first?.below(&rest[..depth])?)))
+        (0..rest.len()).map_while(move |depth| first?.below(&rest[..depth]))
     }
 }
