@@ -46,6 +46,8 @@ pub(crate) struct ColumnOptions {
     pub(crate) sql: Option<String>,
     /// For the parameter of an expression, the name by which its field is found.
     pub(crate) field: Option<String>,
+    /// For the parameter of an expression, whether the expression computes with it or compares it.
+    pub(crate) is_operand: bool,
 }
 
 impl ColumnOptions {
@@ -77,6 +79,7 @@ impl ColumnOptions {
             "big-endian" => Some(ValueConversion::BigEndian),
             "json" => Some(ValueConversion::Json),
             "number" => Some(ValueConversion::Number),
+            "text" => Some(ValueConversion::Text),
             "time" => Some(ValueConversion::Time),
             "time-array" => Some(ValueConversion::TimeArray),
             "date" => Some(ValueConversion::Date),
@@ -98,6 +101,7 @@ impl ColumnOptions {
             "big-endian",
             "decimal:<scale>",
             "number",
+            "text",
             "time",
             "time-array",
             "date",

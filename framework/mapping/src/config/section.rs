@@ -90,6 +90,8 @@ pub struct TableMappingSection {
     pub(crate) routers: Vec<RegexRouter>,
     /// `ignore_key_fields`, as paths within the record key.
     pub(crate) ignored_key_fields: Vec<Vec<String>>,
+    /// Whether a program has built this from a [`TableConfig`], which lacks the options that settle a doubt.
+    pub(crate) is_table_config: bool,
     /// The first pattern in the sink's `topics` that matches the topic of this section.
     pub(crate) pattern: Option<Pattern>,
 }
@@ -283,7 +285,7 @@ impl From<&TableConfig> for TableMappingSection {
             Mode::InsertIgnore => WriteMode::InsertIgnore,
         };
         let config = TableConfig { columns: BTreeMap::new(), ..config.clone() };
-        Self { config, columns: columns.collect(), write_mode, ..Self::default() }
+        Self { config, columns: columns.collect(), write_mode, is_table_config: true, ..Self::default() }
     }
 }
 

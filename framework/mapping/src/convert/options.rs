@@ -14,6 +14,8 @@ pub(crate) enum ValueConversion {
     Json,
     /// Reads a string as a number.
     Number,
+    /// Passes a value on as text. This is for statement parameters whose type the database does not report.
+    Text,
     /// Reads a string as a time. This is for statement parameters whose type the database does not report.
     Time,
     /// Only the day of a timestamp is kept.

@@ -167,6 +167,11 @@ impl ColumnConverter {
                 self.decode(value, &Encoding::Json, arena)
             }
             (Some(ValueConversion::Number), Encoding::Plain) => number_from_text(arena.json(value), arena),
+            (Some(ValueConversion::Text), Encoding::Plain)
+                if value.is_number() || matches!(value, Value::Bool(_)) =>
+            {
+                Ok(arena.string(arena.json(value)))
+            }
             (Some(ValueConversion::Unsigned), Encoding::Plain) => match value.as_i64() {
                 Some(signed) => Ok(Value::Uint(signed.cast_unsigned())),
                 None => number_from_text(arena.json(value), arena),

@@ -280,7 +280,7 @@ impl<'s> ColumnTypeEvidence<'s> {
                 ..,
             ) => ColumnType::Bytes,
             (_, Some(ValueConversion::Binary { .. }), _) => ColumnType::Bytes,
-            (_, Some(ValueConversion::Enum), _) => ColumnType::Text,
+            (_, Some(ValueConversion::Enum | ValueConversion::Text), _) => ColumnType::Text,
             (_, Some(ValueConversion::Set), _) => return Some((ColumnType::Text, false)),
             (_, Some(ValueConversion::BigEndian), _) => ColumnType::Integer,
             (_, Some(ValueConversion::Decimal(scale)), _) => ColumnType::Scaled(None, scale),

@@ -9,6 +9,7 @@ pub(crate) mod jdbc;
 pub(crate) mod json;
 pub(crate) mod mysql;
 pub(crate) mod names;
+mod operands;
 pub(crate) mod postgres;
 pub(crate) mod sqlite;
 pub(crate) mod tokens;

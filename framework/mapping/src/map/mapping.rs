@@ -68,6 +68,10 @@ pub struct Mapping<T> {
     pub(crate) unclearable: Vec<usize>,
     /// The columns that get NULL for a certain placeholder, each with whether `""` is one.
     pub(crate) placeholder_columns: Vec<(usize, bool)>,
+    /// The 64-bit float columns that must not change a whole number.
+    pub(super) doubles: Vec<usize>,
+    /// The parameters without a type that receive CSV values, and whose SQL computes with them.
+    pub(super) untyped_operands: Vec<usize>,
     /// The columns whose values can contain excluded fields, each with the fields to cut out.
     pub(crate) cuts: Vec<(usize, Exclusions)>,
     /// The parts that the mapping reads of the value that surrounds its rows.
@@ -163,6 +167,7 @@ impl<T: Table> Mapping<T> {
 
         mapping.choose_cut_columns()?;
         mapping.apply_value_options()?;
+        mapping.choose_checked_numbers();
         mapping.takes_delete_key_from_before = mapping.tombstones == TombstonePolicy::Delete
             && mapping
                 .key
@@ -223,6 +228,8 @@ impl<T: Table> Mapping<T> {
             null_groups: Vec::new(),
             placeholder_columns: Vec::new(),
             unclearable: Vec::new(),
+            doubles: Vec::new(),
+            untyped_operands: Vec::new(),
             cuts: Vec::new(),
             outer_projection: Projection::default(),
             section: section.clone(),

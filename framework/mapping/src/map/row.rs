@@ -20,6 +20,7 @@ mod complete;
 mod encode;
 mod find;
 pub(crate) mod nulls;
+mod numbers;
 mod omitted;
 mod read;
 mod version;
@@ -151,6 +152,7 @@ impl<'b> RowBuilder<'b> {
         if mapping.section.removes_null_characters {
             self.remove_null_characters(mapping);
         }
+        self.note_doubtful_numbers(step);
 
         // Check the result. All rows of a value have the same record key, so that is checked only once.
         if step.is_first_row() && mapping.reads_key {

@@ -128,8 +128,10 @@ fn interpret(raw: &str, form: &ColumnReadOptions, converter: &ColumnConverter) -
     let text = match converter.class {
         _ if value::is_null(raw) => return None,
         _ if form.reading == Some(ValueInterpretation::JsonText) => raw.to_owned(),
-        _ if converter.is_number() => {
-            return Some(value::number(raw).ok()?.into_owned()).filter(|text| json::is_value(text));
+        _ if converter.is_number()
+            || (matches!(converter.class, Class::Untyped | Class::Json) && Value::Json(raw).is_number()) =>
+        {
+            return Some(as_json_number(&value::number(raw).ok()?)).filter(|text| json::is_value(text));
         }
         Class::Boolean if !converter.detail.is_integer => {
             return Some(value::boolean_or_digit(raw).ok()?.to_string());
@@ -143,4 +145,12 @@ fn interpret(raw: &str, form: &ColumnReadOptions, converter: &ColumnConverter) -
         _ => return None,
     };
     Some(json::string(&text))
+}
+
+/// Rewrites a number such as `+07` or `.5`, which JSON does not allow.
+fn as_json_number(text: &str) -> String {
+    let sign = if text.starts_with('-') { "-" } else { "" };
+    let digits = text.trim_start_matches(['+', '-']).trim_start_matches('0').trim_end_matches('.');
+    let zero = if digits.starts_with(|first: char| first.is_ascii_digit()) { "" } else { "0" };
+    format!("{sign}{zero}{digits}")
 }

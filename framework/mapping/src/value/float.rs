@@ -23,6 +23,21 @@ pub fn double(text: &str) -> Result<f64, ConversionError> {
     Ok(value)
 }
 
+/// Returns whether a text is a whole number that no 64-bit float holds, and that is not how one is printed.
+pub(crate) fn is_changed_by_double(text: &str) -> bool {
+    const EXACT_DIGITS: i64 = 15;
+    const PRINTED_DIGITS_MAX: usize = 17;
+
+    let Some(number) = Decimal::parse(text) else { return false };
+    let is_long_and_whole = number.integer_digits().is_some_and(|digits| digits > EXACT_DIGITS)
+        && number.fraction_digits() <= Some(0);
+    let Some(Ok(value)) = is_long_and_whole.then(|| double(text)) else { return false };
+
+    let rounded = (0..PRINTED_DIGITS_MAX).map(|digits| format!("{value:.digits$e}"));
+    let mut forms = [format!("{value:e}"), format!("{value:.0}")].into_iter().chain(rounded);
+    !forms.any(|form| Decimal::parse(&form).as_ref() == Some(&number))
+}
+
 /// Returns the 32-bit float that Postgres prints as this number, or that Java prints as this text.
 ///
 /// # Errors

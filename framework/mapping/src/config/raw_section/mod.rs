@@ -322,6 +322,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             excluded,
             routers: written.rename_topic,
             ignored_key_fields,
+            is_table_config: false,
             pattern: None,
         })
     }

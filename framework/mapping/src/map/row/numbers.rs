@@ -1,0 +1,98 @@
+//! Notes a doubt about a number that its column or parameter would not keep as it is.
+
+use super::RowBuilder;
+use crate::decode::json;
+use crate::dialect::capability::Class;
+use crate::map::mapping::Mapping;
+use crate::map::source::ColumnSource;
+use crate::route::step::RowStep;
+use crate::table::column::Table;
+use crate::value::{self, Decimal, Value};
+
+/// A 64-bit float holds every integer up to this one.
+const EXACT_MAX: u64 = 1 << f64::MANTISSA_DIGITS;
+
+impl<T: Table> Mapping<T> {
+    /// Sets `doubles` and `untyped_operands`. The converters must have their options.
+    pub(in crate::map) fn choose_checked_numbers(&mut self) {
+        let section = &self.section;
+        let is_csv = section.text.as_ref().is_some_and(|text| text.csv().is_some());
+        let statement = section.sql.as_ref().zip(self.table.dialect());
+        let operands = statement.map(|(sql, dialect)| dialect.operands(&sql.value)).unwrap_or_default();
+
+        for (index, (column, converter)) in self.table.columns().iter().zip(&self.converters).enumerate() {
+            let is_double = converter.class == Class::Float && !converter.detail.is_single;
+            let may_round = converter.rounds || section.convert_like.is_some() || section.is_table_config;
+            if is_double && !may_round && self.sources[index].is_some() {
+                self.doubles.push(index);
+            }
+
+            let is_operand = operands.contains(&column.name.as_str())
+                || section.columns.get(&column.name).is_some_and(|entry| entry.value.is_operand);
+            let has_type = converter.class != Class::Untyped
+                || converter.conversion.is_some()
+                || converter.form.reading.is_some()
+                || converter.time_format.is_some();
+            if is_csv && is_operand && !has_type {
+                self.untyped_operands.push(index);
+            }
+        }
+    }
+}
+
+impl<'b> RowBuilder<'b> {
+    #[inline]
+    pub(super) fn note_doubtful_numbers<T: Table>(&self, step: &RowStep<'_, 'b, T>) {
+        let mapping = step.mapping;
+        for column in &mapping.doubles {
+            if self.cells[*column].is_some_and(|cell| self.is_changed_by_double(cell)) {
+                step.doubt_column(*column, || {
+                    format!(
+                        "a 64-bit float would change this whole number. Use an integer or decimal column, or set \
+                         round = true in {}",
+                        mapping.entry_name(*column)
+                    )
+                });
+            }
+        }
+
+        // A record with a schema is not CSV.
+        for column in mapping.untyped_operands.iter().filter(|_| self.schema.is_none()) {
+            let mut sources = mapping.sources[*column].iter().flat_map(ColumnSource::each);
+            let text = sources.find_map(|source| self.field_of(step, source)?.value.as_text());
+            if text.is_some_and(|text| Decimal::parse(text.trim_matches(' ')).is_some()) {
+                step.doubt_column(*column, || {
+                    format!(
+                        "this CSV value looks like a number, and the SQL gives another result for a text. In {}, \
+                         set as = \"number\" or as = \"text\"",
+                        mapping.entry_name(*column)
+                    )
+                });
+            }
+        }
+    }
+
+    #[inline]
+    fn is_changed_by_double(&self, cell: Value<'b>) -> bool {
+        let has_few_digits = |unscaled: i64, scale: u32| {
+            unscaled.unsigned_abs() <= EXACT_MAX || unscaled.unsigned_abs() / 10_u64.pow(scale) < EXACT_MAX
+        };
+        match cell {
+            Value::Int(number) if has_few_digits(number, 0) => false,
+            Value::Number(_, unscaled, scale) if has_few_digits(unscaled, scale.into()) => false,
+            Value::Null | Value::Float(_) | Value::Double(_) | Value::NonFinite(_) | Value::Invalid(_) => {
+                false
+            }
+            _ => has_changed_number(self.arena.json(cell), 0),
+        }
+    }
+}
+
+/// Returns whether a double changes a number, or one in an array that is nested in `depth` others.
+fn has_changed_number(raw: &str, depth: usize) -> bool {
+    if raw.starts_with('[') && depth < value::array_literal::DIMENSIONS_MAX {
+        let elements = json::elements(raw).unwrap_or_default();
+        return elements.into_iter().any(|element| has_changed_number(element, depth + 1));
+    }
+    value::number(raw).is_ok_and(|text| value::is_changed_by_double(&text))
+}
