@@ -328,4 +328,10 @@ impl<'b> DocumentDecoder<'b> {
             Ok(None)
         }
     }
+
+    /// Returns the payload of a valid envelope, even if `opens_envelopes` is false.
+    #[inline]
+    pub(crate) fn payload_of(&mut self, bytes: &'b [u8]) -> Option<Document<'b>> {
+        may_be_envelope(bytes).then(|| self.envelopes.open(bytes, &self.context).ok()?)?
+    }
 }

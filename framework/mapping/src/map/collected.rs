@@ -5,7 +5,6 @@ use super::source::ColumnSource;
 use crate::config::naming::FieldNaming;
 use crate::decode::json_merge::{is_equivalent, is_too_deep, object};
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 /// A column for unknown fields, together with the fields that no longer belong in it.
 #[derive(Clone, Debug)]
@@ -118,23 +117,5 @@ impl<T: Table> Mapping<T> {
         };
         let name = &self.table.columns()[index].name;
         refusal.map_or(Ok(Some(index)), |why| Err(format!("unknown_fields = \"merge:{name}\": {why}")))
-    }
-
-    /// Returns a warning if a partial record can erase the unknown fields of earlier records.
-    pub(crate) fn replaced_fields_warning(&self) -> Option<String> {
-        let section = &self.section;
-        let name = section.column_for_unknown_fields()?;
-        // A change event has all fields of its row.
-        let is_intended = section.is_debezium
-            || section.columns.get(name).is_some_and(|options| options.value.is_optional());
-
-        let updates = matches!(self.mode, Mode::Upsert | Mode::Update);
-        (updates && !section.merges_unknown_fields && !is_intended).then(|| {
-            format!(
-                "a record with an unknown field replaces all fields that earlier records have stored in {name}. \
-                 To keep them, set unknown_fields = \"merge:{name}\". If every record is complete, set \
-                 optional = true in columns.{name} instead, with which any record replaces them"
-            )
-        })
     }
 }

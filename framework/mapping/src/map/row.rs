@@ -23,6 +23,7 @@ pub(crate) mod nulls;
 mod numbers;
 mod omitted;
 mod read;
+mod soft_delete;
 mod version;
 
 use oncesink_engine::{BadRecord, Reason};
@@ -147,6 +148,7 @@ impl<'b> RowBuilder<'b> {
         if is_write {
             self.cut_excluded_fields(step);
             self.clear_placeholders(step);
+            self.note_own_delete_mark(step);
             self.complete_written_row(step).map_err(reject)?;
         }
         if mapping.section.removes_null_characters {

@@ -26,6 +26,8 @@ pub(crate) struct RowFields<'b> {
     pub(crate) unmapped: UnmappedFields<'b>,
     /// The fields that the mapping does not read whole, if it has [`Mapping::lists_partly_read`].
     pub(crate) partly_read: Vec<PartlyReadField<'b>>,
+    /// The field with the name of the soft delete column, unless the mapping reads that field.
+    pub(crate) own_delete_mark: Option<(Cow<'b, str>, FieldValue<'b>)>,
     /// The most recently used assignment comes first.
     assignments: Vec<FieldSlotAssignment<'b>>,
 }
@@ -47,6 +49,8 @@ struct FieldSlotAssignment<'b> {
     unmapped: Vec<usize>,
     /// The index and the projection of each field for [`RowFields::partly_read`].
     partly_read: Vec<(usize, Option<usize>)>,
+    /// The index of the field for [`RowFields::own_delete_mark`].
+    own_delete_mark: Option<usize>,
     /// The error for all such rows, if `names` lets a field match two columns or two fields match one.
     ambiguity: Option<RecordError>,
 }
@@ -62,8 +66,14 @@ impl<'b> FieldSlotAssignment<'b> {
                 None => unmapped.push(nth),
             }
         }
-        let mut assignment =
-            Self { list: Rc::clone(list), fields, unmapped, partly_read: Vec::new(), ambiguity: None };
+        let mut assignment = Self {
+            list: Rc::clone(list),
+            fields,
+            unmapped,
+            partly_read: Vec::new(),
+            own_delete_mark: None,
+            ambiguity: None,
+        };
         if !mapping.matcher.is_exact() {
             assignment.ambiguity = assignment.match_similar_names(mapping).err();
         }
@@ -74,6 +84,10 @@ impl<'b> FieldSlotAssignment<'b> {
             assignment.partly_read =
                 assignment.unmapped.iter().map(|nth| (*nth, None)).chain(projected).collect();
             assignment.partly_read.sort_unstable();
+        }
+        if let Some(column) = &mapping.section.soft {
+            let has_name = |nth: &usize| mapping.section.naming.matches(&list.names[*nth], &column.value);
+            assignment.own_delete_mark = assignment.unmapped.iter().copied().find(has_name);
         }
         assignment.drop_ignored(mapping);
         assignment
@@ -111,6 +125,7 @@ impl<'b> RowFields<'b> {
             values: vec![None; mapping.slots.len()],
             unmapped: Vec::new(),
             partly_read: Vec::new(),
+            own_delete_mark: None,
             assignments: Vec::new(),
         }
     }
@@ -125,6 +140,7 @@ impl<'b> RowFields<'b> {
     pub(crate) fn clear(&mut self) {
         self.values.fill(None);
         self.partly_read.clear();
+        self.own_delete_mark = None;
         self.unmapped.clear();
     }
 
@@ -158,6 +174,13 @@ impl<'b> RowFields<'b> {
                 field,
                 projection: *projection,
             });
+        }
+
+        if let Some(nth) = assignment.own_delete_mark {
+            let field = FieldValue { value: row.values[nth], schema: row.list.schemas[nth] };
+            self.own_delete_mark = Some((row.list.names[nth].clone(), field));
+        } else {
+            self.own_delete_mark = None;
         }
 
         self.unmapped.clear();

@@ -76,13 +76,8 @@ impl<T: Table> Mapping<T> {
         Ok(())
     }
 
-    /// Returns the warnings that depend only on the options and the columns.
-    pub(crate) fn option_warnings(&self) -> impl Iterator<Item = String> {
-        self.timestamp_converter_warnings().chain(self.replaced_fields_warning())
-    }
-
     /// Returns a warning for each `timestamp_converter` in a mapping that was not imported.
-    fn timestamp_converter_warnings(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn option_warnings(&self) -> impl Iterator<Item = String> {
         let columns = self.section.columns.iter().filter(|_| self.section.convert_like.is_none());
         columns.filter_map(|(name, options)| {
             Some(format!(

@@ -109,7 +109,7 @@ impl<T: Table> TopicMappings<T> {
         warnings.extend(super::incomplete::warnings(topic, records));
         warnings.extend(super::cleared::warnings(topic, records));
 
-        let mut envelope_warnings = super::envelopes::warnings(topic, records);
+        let mut envelope_warnings = Vec::from_iter(super::envelopes::warning(topic, records));
         envelope_warnings.extend(sample.dropped);
         envelope_warnings.extend(super::evident::warnings(topic, records));
         envelope_warnings.extend(super::conditions::warnings(topic, records));
@@ -157,7 +157,7 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
 /// - The option `newer` uses a log position, but the events do not say whether they are from a snapshot.
 /// - Neither the source nor the target applies a cascading foreign key.
 /// - An entry of `exclude` is misspelled.
-/// - A time is shifted or merged with another, a label has moved, or a null hides a value.
+/// - A time is shifted or merged with another, or a label has moved.
 fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
     ambiguous::columns(mapping).next().is_some()
         || mapping.has_source_version()

@@ -8,7 +8,7 @@ use oncesink_engine::Record;
 
 use super::declared_units::{self, UnitVotes};
 use super::merged_keys::{self, SampledKeys};
-use super::{hidden_values, labels, soft_deletes, zones};
+use super::{labels, zones};
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
 use crate::map::messages::NamedWarning;
@@ -21,18 +21,13 @@ use crate::table::column::Table;
 pub(super) fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
     labels::columns(mapping).next().is_some()
         || declared_units::columns(mapping).next().is_some()
-        || hidden_values::columns(mapping).next().is_some()
         || zones::columns(mapping).next().is_some()
         || merged_keys::columns(mapping).any(|column| mapping.converters[column].detail.digits < 6)
 }
 
 /// Returns a named warning for each finding about a column.
 pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<NamedWarning> {
-    let can_be_affected = |mapping| {
-        needs_sample(mapping)
-            || merged_keys::columns(mapping).next().is_some()
-            || soft_deletes::column(mapping).is_some()
-    };
+    let can_be_affected = |mapping| needs_sample(mapping) || merged_keys::columns(mapping).next().is_some();
     if !topic.mappings().any(can_be_affected) {
         return Vec::new();
     }
@@ -47,8 +42,6 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
         // Errors are ignored here, because a bad record is reported when it is written.
         let _ = reader.read(record, |step, row| {
             let found = zones::findings(step, row).chain(labels::findings(step)).chain(keys.add(step, row));
-            let found =
-                found.chain(hidden_values::findings(step, &arena)).chain(soft_deletes::finding(topic, step));
             findings.extend(found.map(|(column, text)| (step.section, column, text)));
 
             units.add(step, &arena);

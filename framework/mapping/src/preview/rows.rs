@@ -9,7 +9,6 @@ use crate::batch::encode::TopicMappings;
 use crate::config::TruncateAction;
 use crate::convert::ColumnConverter;
 use crate::decode::arena::RecordArena;
-use crate::decode::document::DocumentDecoder;
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
@@ -72,15 +71,7 @@ impl<T: Table> TopicMappings<T> {
     /// topic, although no option says so.
     #[doc(hidden)]
     pub fn unwraps_possible_archive(&self, topic: &str, records: &[Record<'_>]) -> bool {
-        let Ok(topic) = self.topic(topic) else { return false };
-        let Some(choice) = topic.envelope_choice() else { return false };
-        if topic.configured_text_decoder().is_some() || !choice.may_be_archive() {
-            return false;
-        }
-
-        let arena = RecordArena::default();
-        let mut decoder = DocumentDecoder::new(true, &arena);
-        records.iter().filter_map(Record::value).any(|value| choice.unwraps(value, &mut decoder))
+        self.topic(topic).is_ok_and(|topic| super::envelopes::unwraps_possible_archive(topic, records))
     }
 
     /// Returns the rows whose final state depends on when this record is written relative to other records.

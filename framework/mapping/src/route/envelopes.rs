@@ -1,10 +1,11 @@
 //! Decides whether the Kafka Connect envelopes around a topic's values and keys are unwrapped.
 //!
 //! `unwrap_value` and `unwrap_key` decide that if they are set. Otherwise an envelope is unwrapped, unless the
-//! mapping appears to store the envelope itself. That implied choice must not change for a mapping that has
-//! written correct rows, so it is reported with a warning instead of being simplified.
+//! mapping appears to store the envelope itself. Such a mapping may be an archive of envelopes or a mistake,
+//! so an envelope makes its record bad until the option decides.
 
 use oncesink_engine::internal::path::Path;
+use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::topic::{TableRoute, TopicRoutes};
 use crate::config::FieldPath;
@@ -35,16 +36,43 @@ impl<T: Table> TopicRoutes<T> {
     }
 
     /// Returns whether keys keep their envelopes although no option says so.
-    pub(crate) fn implies_wrapped_keys(&self) -> bool {
+    pub(super) fn implies_wrapped_keys(&self) -> bool {
         self.plain_mapping().is_some_and(|mapping| {
             mapping.section.unwraps_key.is_none()
                 && MEMBERS.into_iter().any(|name| mapping.key_projection.reads(name))
         })
     }
 
+    /// Returns the bad record for an envelope that stays closed, around the key or else around the value.
+    #[cold]
+    pub(super) fn closed_envelope(&self, record: &Record<'_>, of_key: bool) -> BadRecord {
+        let part = if of_key { "key" } else { "value" };
+        let advice = if self.has_path_into_envelope(of_key) {
+            format!("A field path in columns reads from that envelope, so set unwrap_{part} = false")
+        } else {
+            format!(
+                "To store the envelope, set unwrap_{part} = false. To read its payload, set unwrap_{part} = true, \
+                 and convert any envelopes that the table already has"
+            )
+        };
+
+        let message = format!(
+            "the {part} has a Kafka Connect envelope, and the mapping fits that envelope as well as its payload. {advice}"
+        );
+        match self.plain_mapping() {
+            Some(mapping) => mapping.bad_record(record, Reason::Ambiguous, message, None),
+            None => record.bad_record(Reason::Ambiguous, message),
+        }
+    }
+
+    /// Returns whether a mapping could be told what to do with an envelope.
+    pub(super) fn has_envelope_options(&self) -> bool {
+        self.mappings().all(|mapping| !mapping.section.is_table_config)
+    }
+
     /// Returns whether a field path names a member of the envelope around the key, or else around the value.
     /// Unwrapping that envelope would leave the path without a value.
-    pub(crate) fn has_path_into_envelope(&self, of_key: bool) -> bool {
+    fn has_path_into_envelope(&self, of_key: bool) -> bool {
         let mut paths =
             self.mappings().flat_map(|mapping| &mapping.column_paths).flat_map(|(_, paths)| paths);
         paths.any(|path| match (path, of_key) {
@@ -111,12 +139,12 @@ pub(crate) struct EnvelopeChoice<'t, T> {
 
 impl<T: Table> EnvelopeChoice<'_, T> {
     /// Makes the decoder open envelopes if these bytes are an envelope that must be unwrapped, and otherwise
-    /// makes it keep them closed.
-    pub(super) fn configure_decoder<'b>(&self, bytes: &'b [u8], decoder: &mut DocumentDecoder<'b>) {
-        decoder.opens_envelopes = !self.data.is_empty();
-        let payload = decoder.open_envelope(bytes).ok().flatten();
+    /// makes it keep them closed. Returns whether the bytes are an envelope that stays closed.
+    pub(super) fn configure_decoder<'b>(&self, bytes: &'b [u8], decoder: &mut DocumentDecoder<'b>) -> bool {
+        let payload = decoder.payload_of(bytes);
 
-        decoder.opens_envelopes = payload.is_some_and(|payload| self.is_filled_by(&payload));
+        decoder.opens_envelopes = payload.as_ref().is_some_and(|payload| self.is_filled_by(payload));
+        payload.is_some() && !decoder.opens_envelopes
     }
 
     /// Returns whether these bytes are an envelope that must be unwrapped. It changes the mode of `scratch`.

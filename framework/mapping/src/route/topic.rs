@@ -332,6 +332,8 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
     fallback_decoder: Option<TextDecoder<'t>>,
     /// This is `None` if nothing reads the keys.
     key_decoder: Option<DocumentDecoder<'b>>,
+    /// Whether an envelope around a key makes its record bad.
+    doubts_key_envelopes: bool,
     /// Whether keys are only stored as bytes.
     takes_keys_raw: bool,
     /// Whether an array, or a series of concatenated objects, is split into separate values.
@@ -363,6 +365,10 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             configured_text_decoder: topic.configured_text_decoder(),
             fallback_decoder: topic.fallback_decoder(),
             key_decoder: reads_key.then(|| DocumentDecoder::new(topic.unwraps_keys(), arena)),
+            // No option changes a key that is only stored as bytes.
+            doubts_key_envelopes: topic.implies_wrapped_keys()
+                && topic.has_envelope_options()
+                && !topic.takes_keys_raw(),
             takes_keys_raw: topic.takes_keys_raw(),
             splits_values: !topic.mappings().any(needs_whole_array),
             is_debezium: topic.is_debezium(),
@@ -468,6 +474,10 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     #[inline]
     fn decode_key(&mut self, record: &Record<'b>) -> Result<RecordKey<'b>, RecordError> {
         let Some(decoder) = &mut self.key_decoder else { return Ok(RecordKey::None) };
+        if self.doubts_key_envelopes && record.key().is_some_and(|key| decoder.payload_of(key).is_some()) {
+            self.doubt.note(|| self.topic.closed_envelope(record, true));
+        }
+
         match record.key() {
             None => Ok(RecordKey::None),
             // Unlike `decode`, `parse` does not ask the registry. The key is still parsed, because a change
@@ -483,14 +493,26 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     /// Decodes a record's value with the decoder that applies to it. Returns `None` if it has no value.
     #[inline]
     fn decode_value(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, RecordError>> {
-        if let Some(choice) = &self.envelope_choice {
-            choice.configure_decoder(record.value().unwrap_or_default(), &mut self.value_decoder);
-        }
+        self.choose_envelope(record, record.value().unwrap_or_default());
 
         let fallback = || self.fallback_decoder.as_ref().filter(|decoder| decoder.is_needed(record));
         match self.configured_text_decoder.as_ref().or_else(fallback) {
             Some(text_decoder) => text_decoder.decode_value(record, &mut self.value_decoder),
             None => self.value_decoder.decode_value(record),
+        }
+    }
+
+    /// Decides whether the envelope of a value is unwrapped, if no option does.
+    #[inline]
+    fn choose_envelope(&mut self, record: &Record<'b>, value: &'b [u8]) {
+        let Some(choice) = &self.envelope_choice else { return };
+
+        // No option changes a value that is only stored as bytes.
+        if choice.configure_decoder(value, &mut self.value_decoder)
+            && self.configured_text_decoder.is_none()
+            && self.topic.has_envelope_options()
+        {
+            self.doubt.note(|| self.topic.closed_envelope(record, false));
         }
     }
 
@@ -504,9 +526,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     ) -> RecordResult {
         for (nth, node) in values.into_iter().enumerate() {
             let bytes = node.raw.as_bytes();
-            if let Some(choice) = &self.envelope_choice {
-                choice.configure_decoder(bytes, &mut self.value_decoder);
-            }
+            self.choose_envelope(record, bytes);
 
             let payload =
                 self.value_decoder.open_envelope(bytes).map_err(|error| self.topic.reject(record, error))?;

@@ -3,7 +3,8 @@
 use super::{DeleteOption, RawSection, UnknownFieldsOption};
 use crate::config::FieldPath;
 use crate::config::format::ValueFormat;
-use crate::config::table_config::TombstoneAction;
+use crate::config::quoting::toml_key;
+use crate::config::table_config::{TombstoneAction, UnknownFields};
 use crate::config::{RecordFilter, TruncateAction, WriteMode};
 use crate::convert::options::EpochUnitOption;
 use oncesink_engine::internal::path::Path;
@@ -17,6 +18,29 @@ impl RawSection {
             .or_else(|| self.mode_conflict(write_mode))
             .or_else(|| self.format_conflict(write_mode))
             .or_else(|| self.merge_conflict(write_mode))
+    }
+
+    /// Fails if it is open what a record without unknown fields does to those that its row has collected.
+    pub(super) fn check_collected_fields(&self, write_mode: WriteMode) -> Result<(), String> {
+        let Some(UnknownFieldsOption::Other(UnknownFields::Column(name))) = &self.unknown_fields else {
+            return Ok(());
+        };
+        let is_decided = self.columns.iter().any(|(other, entry)| {
+            (self.names.matches(other, name) || self.names.matches(name, other))
+                && (entry.value.optional.is_some() || entry.value.has_source())
+        });
+
+        // A change event has all fields of its row.
+        if is_decided || !is_by_key(write_mode) || self.is_debezium() {
+            return Ok(());
+        }
+        let entry = format!("columns.{}", toml_key(name));
+        Err(format!(
+            "unknown_fields = \"column:{name}\" does not say what an update does to the fields that earlier records \
+             have stored. To keep them, set unknown_fields = \"merge:{name}\". If every record is complete, set \
+             optional = true in {entry}. To replace them only if a record has an unknown field, set optional = false \
+             there"
+        ))
     }
 
     /// Checks the option `delete_when`.

@@ -236,6 +236,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             return Err(conflict.to_owned());
         }
         written.check_connector_options()?;
+        written.check_collected_fields(write_mode)?;
 
         let connector_zone = written.connector_zone.as_deref().map(Zone::find).transpose();
         let connector_zone = connector_zone.map_err(|why| format!("connector_zone: {why}"))?;

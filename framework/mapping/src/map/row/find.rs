@@ -125,7 +125,7 @@ impl<'b> RowBuilder<'b> {
             }
             ColumnSource::DeleteMark => Some(self.delete_mark_cell(step, column)?),
             ColumnSource::First { sources, coalesce } => {
-                self.first_found_cell(step, column, sources, *coalesce == Some(true))?
+                self.first_found_cell(step, column, sources, *coalesce)?
             }
             ColumnSource::Joined(parts, separator) => self.joined_cell(step, column, parts, separator)?,
         })
@@ -318,40 +318,61 @@ impl<'b> RowBuilder<'b> {
         }
     }
 
-    /// Returns the value of the first source that the record has. With `skips_nulls`, a null counts only if no
+    /// Returns the value of the first source that the record has. `coalesce` decides whether a null counts if a
     /// later source has a value.
     fn first_found_cell<T: Table>(
         &mut self,
         step: &RowStep<'_, 'b, T>,
         column: usize,
         sources: &[ColumnSource],
-        skips_nulls: bool,
+        coalesce: Option<bool>,
     ) -> FoundValue<'b> {
         let mut found = None;
         for (path_index, source) in sources.iter().enumerate() {
-            let mut lookups = self.cached_lookups.iter();
-            let value =
-                match lookups.find(|lookup| lookup.column == column && lookup.path_index == path_index) {
-                    Some(lookup) => lookup.value,
-                    None => {
-                        let found = self.find_cell(step, column, source)?;
-                        let found = found.map(|cell| step.mapping.cut_cell(column, source, cell, self.arena));
-                        if step.element.is_some() && !source.is_in_row() {
-                            self.cached_lookups.push(CachedLookup { column, path_index, value: found });
-                        }
-                        found
-                    }
-                };
+            let value = self.cached_cell(step, column, path_index, source);
+            // A value that the source has left out still exists, so no other source may replace it.
+            let is_left_out = self.unchanged_columns.contains(&column);
 
-            if skips_nulls && matches!(value, Some(Value::Null)) {
-                found = value;
-            } else if value.is_some() || self.unchanged_columns.contains(&column) {
-                // A value that the source has left out still exists, so no other source may replace it.
-                found = value;
-                break;
+            match value {
+                Ok(None) if !is_left_out => {}
+                Ok(Some(Value::Null)) if coalesce != Some(false) => found = Some(Value::Null),
+                _ if found.is_some() && coalesce.is_none() => {
+                    step.doubt_column(column, || {
+                        format!(
+                            "a null at one of its field paths hides the value at a later one. Write {} as {{ from = \
+                             [...], coalesce = true }} to take that value, or with coalesce = false to take the null",
+                            step.mapping.entry_name(column)
+                        )
+                    });
+                    break;
+                }
+                _ => return value,
             }
         }
         Ok(found)
+    }
+
+    /// Returns the cell for one of a column's alternative field paths.
+    fn cached_cell<T: Table>(
+        &mut self,
+        step: &RowStep<'_, 'b, T>,
+        column: usize,
+        path_index: usize,
+        source: &ColumnSource,
+    ) -> FoundValue<'b> {
+        let mut lookups = self.cached_lookups.iter();
+        if let Some(lookup) =
+            lookups.find(|lookup| lookup.column == column && lookup.path_index == path_index)
+        {
+            return Ok(lookup.value);
+        }
+
+        let found = self.find_cell(step, column, source)?;
+        let value = found.map(|cell| step.mapping.cut_cell(column, source, cell, self.arena));
+        if step.element.is_some() && !source.is_in_row() {
+            self.cached_lookups.push(CachedLookup { column, path_index, value });
+        }
+        Ok(value)
     }
 
     /// Returns a field unless it is the placeholder for an omitted value, which makes the row partial.
