@@ -3,6 +3,7 @@
 //! Invariant: an empty unquoted value is null, and `""` is an empty text. CSV libraries do not distinguish
 //! the two, and they silently repair wrong quotes.
 
+mod header_names;
 mod null_markers;
 mod sample;
 
@@ -10,6 +11,7 @@ use std::borrow::Cow;
 
 use serde::Deserialize;
 
+pub(crate) use self::header_names::HeaderNames;
 pub(crate) use self::sample::json_number;
 use super::error::RecordError;
 use super::json::Members;
@@ -30,6 +32,8 @@ pub(crate) enum CsvHeaderPolicy {
     #[default]
     Error,
     Skip,
+    /// The records have no header, so every line is data.
+    None,
 }
 
 /// The options of `format = "csv"`.
@@ -277,7 +281,8 @@ impl CsvFormat {
         // A header from before the optional fields were added lacks their names.
         let mut absent_names = self.fields.iter().filter(|name| !line.iter().any(|value| is(value, name)));
         // A single value may be equal to the name of its field by chance.
-        if (line.len() == 1 && self.header != CsvHeaderPolicy::Skip)
+        if self.header == CsvHeaderPolicy::None
+            || (line.len() == 1 && self.header != CsvHeaderPolicy::Skip)
             || absent_names.nth(self.fields.len().saturating_sub(line.len())).is_some()
         {
             return Ok(false);

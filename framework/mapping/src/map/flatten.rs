@@ -5,6 +5,7 @@
 //! object is only opened if the name of some slot begins with its name, so the table limits the depth and not
 //! the record.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -15,6 +16,7 @@ use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::matcher::NameMatcher;
 use super::projection::{Projection, UnmappedFieldPart};
 use super::row_fields::RowFields;
+use super::source::ColumnSource;
 use crate::config::naming::lower_case;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
@@ -22,6 +24,7 @@ use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::object::FieldValue;
 use crate::decode::schema::{LogicalType, Schema};
+use crate::table::column::Table;
 use crate::value::Value;
 
 /// Flattens the rows of one table mapping.
@@ -34,15 +37,25 @@ pub(crate) struct RowFlattener {
     projections: Vec<(String, Projection)>,
     /// The slots that are only compared with the record's key.
     key_slots: Vec<usize>,
+    /// The slots that a field path names, each with the column of that path. Such a path means the top-level
+    /// field, even if a nested field has the same joined name.
+    literal_slots: BTreeMap<usize, usize>,
     /// Whether a column stores the unmapped fields, so that a field whose slot is filled is not lost.
     keeps_unmapped: bool,
     /// Whether an object that is null also stays unmapped, so that it clears the fields that were merged into it.
     keeps_nulls: bool,
 }
 
+/// A nested field whose joined name is the top-level field that the path of a column names.
+pub(crate) struct NameClash<'b> {
+    pub(crate) column: usize,
+    /// The path of the nested field in the row.
+    pub(crate) path: Vec<Cow<'b, str>>,
+}
+
 impl RowFlattener {
     /// Returns `None` if the mapping does not have the option `flatten`.
-    pub(crate) fn new<T>(mapping: &Mapping<T>) -> Option<Self> {
+    pub(crate) fn new<T: Table>(mapping: &Mapping<T>) -> Option<Self> {
         let named =
             |(slot, projection): &(usize, Projection)| (mapping.slots[*slot].clone(), projection.clone());
         Some(Self {
@@ -51,6 +64,7 @@ impl RowFlattener {
             matcher: mapping.matcher.clone(),
             projections: mapping.projections.iter().map(named).collect(),
             key_slots: mapping.key_fields_in_value.iter().map(|(_, slot)| *slot).collect(),
+            literal_slots: literal_slots(mapping),
             keeps_nulls: mapping.section.merges_into_rows(),
             keeps_unmapped: matches!(mapping.unknown, UnknownFieldPolicy::Column(_)),
         })
@@ -103,7 +117,7 @@ impl RowFlattener {
         fields: &mut RowFields<'b>,
         arena: &'b RecordArena,
         is_taken: &dyn Fn(&str) -> bool,
-    ) -> Result<(), RecordError> {
+    ) -> Result<Option<NameClash<'b>>, RecordError> {
         let mut closed = std::mem::take(&mut fields.unmapped);
         for (name, _) in self.projections.iter().filter(|(name, _)| self.opens(name)) {
             closed.retain(|(other, _)| other != name);
@@ -113,24 +127,41 @@ impl RowFlattener {
             );
         }
 
-        let mut row = FlatteningPass { flattener: self, schema, fields, is_taken, nulls: Vec::new() };
+        let mut row =
+            FlatteningPass { flattener: self, schema, fields, is_taken, nulls: Vec::new(), clash: None };
         for (name, rest) in closed {
             let projection =
                 self.projections.iter().find(|(other, _)| *other == name).map(|(_, parts)| parts);
             let rest = match rest {
                 UnmappedFieldPart::Whole(raw) => {
-                    row.open(&name, field_node(schema, &name, raw), projection)?
+                    row.within(&name, |row| row.open(&name, field_node(schema, &name, raw), projection))?
                 }
                 rest => Some(rest),
             };
             row.fields.unmapped.extend(rest.map(|rest| (name, rest)));
         }
 
-        for slot in row.nulls.into_iter().filter(|slot| !self.key_slots.contains(slot)) {
-            fields.values[slot].get_or_insert(FieldValue::without_schema(Value::Null));
+        let is_clearable =
+            |slot: &usize| !self.key_slots.contains(slot) && !self.literal_slots.contains_key(slot);
+        for slot in row.nulls.into_iter().filter(is_clearable) {
+            row.fields.values[slot].get_or_insert(FieldValue::without_schema(Value::Null));
         }
-        Ok(())
+        Ok(row.clash)
     }
+}
+
+fn literal_slots<T: Table>(mapping: &Mapping<T>) -> BTreeMap<usize, usize> {
+    let mut slots = BTreeMap::new();
+    for (index, (column, source)) in mapping.table.columns().iter().zip(&mapping.sources).enumerate() {
+        let has_path =
+            mapping.section.columns.get(&column.name).is_some_and(|entry| entry.value.has_source());
+        for source in source.iter().flat_map(ColumnSource::each).filter(|_| has_path) {
+            if let ColumnSource::Field(slot) | ColumnSource::Below(slot, _) = source {
+                slots.insert(*slot, index);
+            }
+        }
+    }
+    slots
 }
 
 /// The state of flattening one row.
@@ -141,9 +172,22 @@ struct FlatteningPass<'s, 'b> {
     is_taken: &'s dyn Fn(&str) -> bool,
     /// The slots below objects that are null. They become null, or an upsert would keep their old values.
     nulls: Vec<usize>,
+    clash: Option<NameClash<'b>>,
 }
 
 impl<'b> FlatteningPass<'_, 'b> {
+    /// Visits a field, and adds its name to the path of a clash that is found in it.
+    #[inline]
+    fn within<R>(&mut self, name: &Cow<'b, str>, visit: impl FnOnce(&mut Self) -> R) -> R {
+        let had_clash = self.clash.is_some();
+        let result = visit(self);
+
+        if let Some(clash) = self.clash.as_mut().filter(|_| !had_clash) {
+            clash.path.insert(0, name.clone());
+        }
+        result
+    }
+
     /// Fills the slots below a name. Returns what neither these slots nor the configured field paths take.
     fn open(
         &mut self,
@@ -178,7 +222,8 @@ impl<'b> FlatteningPass<'_, 'b> {
                 projection
             };
             let joined = [name, &flattener.separator, &inner].concat();
-            let rest = self.place(&joined, field_node(node.schema, &inner, raw), projection)?;
+            let field = field_node(node.schema, &inner, raw);
+            let rest = self.within(&inner, |row| row.place(&joined, field, projection))?;
             unmapped.extend(rest.map(|rest| (inner, rest)));
         }
         Ok((!unmapped.is_empty()).then_some(UnmappedFieldPart::Fields(unmapped)))
@@ -201,6 +246,14 @@ impl<'b> FlatteningPass<'_, 'b> {
 
         if self.flattener.keeps_unmapped && self.fields.values[slot].is_some() {
             return Ok(Some(UnmappedFieldPart::Whole(node.raw)));
+        }
+
+        if let Some(column) = self.flattener.literal_slots.get(&slot) {
+            // A path names this field too, so the user has told the two apart.
+            if projection == Some(&Projection::All) {
+                return Ok(None);
+            }
+            self.clash.get_or_insert(NameClash { column: *column, path: Vec::new() });
         }
 
         let schema = node.schema.or_else(|| self.schema?.field(name));

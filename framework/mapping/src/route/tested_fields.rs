@@ -16,7 +16,7 @@ use crate::value::Value;
 impl<T: Table> TopicRoutes<T> {
     /// Returns how the conditions read CSV, or `None` if the topic does not have CSV.
     pub(crate) fn csv_fields(&self, arena: &RecordArena) -> Option<CsvFields<'_>> {
-        let format = self.mappings().find_map(|mapping| mapping.section.text.as_ref()?.csv())?;
+        let format = self.csv_format()?;
 
         let tested = self.conditions().filter_map(|place| match place {
             FieldPath::Record(Path::Value(path)) => path.first().map(String::as_str),

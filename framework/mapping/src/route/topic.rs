@@ -27,7 +27,7 @@ use super::step::{RecordResult, RoutedValue, RowAction, RowStep};
 use crate::config::{CsvFields, FieldPath, FilterInput, RecordFilter};
 use crate::decode::arena::RecordArena;
 use crate::decode::change_tools::change_tool;
-use crate::decode::csv::CsvFormat;
+use crate::decode::csv::{CsvFormat, HeaderNames};
 use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, DocumentDecoder, JsonNode};
 use crate::decode::error::RecordError;
@@ -150,6 +150,10 @@ impl<T: Table> TopicRoutes<T> {
     /// Returns whether any mapping reads the records as Debezium's change events.
     pub(super) fn is_debezium(&self) -> bool {
         self.mappings().any(|mapping| mapping.section.is_debezium)
+    }
+
+    pub(super) fn csv_format(&self) -> Option<&CsvFormat> {
+        self.mappings().find_map(|mapping| mapping.section.text.as_ref()?.csv())
     }
 
     fn has_condition_on_key(&self) -> bool {
@@ -341,6 +345,8 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
     is_debezium: bool,
     /// How the conditions read the values, if those are CSV.
     csv: Option<Rc<CsvFields<'t>>>,
+    /// Finds the CSV lines that may be a header.
+    header_names: Option<HeaderNames<'t>>,
     /// Whether a value can delete the rows of any mapping.
     has_delete_conditions: bool,
     /// The indices of the mappings that take the current value, in the order of their steps.
@@ -373,6 +379,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             splits_values: !topic.mappings().any(needs_whole_array),
             is_debezium: topic.is_debezium(),
             csv: topic.csv_fields(arena).map(Rc::new),
+            header_names: topic.csv_format().and_then(HeaderNames::new),
             has_delete_conditions: topic.mappings().any(|mapping| mapping.section.deletes_by_value()),
             matched: Vec::new(),
             doubt: Doubt::default(),
@@ -566,6 +573,9 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             && self.matched.first().is_some_and(|first| topic.sections[*first].mapping().is_some())
         {
             text_decoder.refuse_header(value).map_err(reject)?;
+            if self.header_names.as_ref().is_some_and(|names| names.may_be_header(record, value, nth)) {
+                self.doubt.note(|| *reject(RecordError::new(Reason::Ambiguous, HeaderNames::ADVICE)));
+            }
         }
 
         let mut delete_count = 0;

@@ -1,6 +1,9 @@
 //! Reads the fields of a step's row into their slots.
 
+use oncesink_engine::internal::path::Path;
+
 use super::RowBuilder;
+use crate::config::FieldPath;
 use crate::decode::document::{JsonNode, RowLocation};
 use crate::decode::error::RecordError;
 use crate::decode::json;
@@ -8,6 +11,7 @@ use crate::decode::object::Object;
 use crate::decode::schema::Schema;
 use crate::decode::text::TextFormat;
 use crate::map::declared_fields;
+use crate::map::flatten::NameClash;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
@@ -53,9 +57,10 @@ impl<'b> RowBuilder<'b> {
 
         // The option `flatten` turns the fields of nested objects into fields of the row.
         if let Some(flattener) = &mapping.flatten {
-            flattener.spread(self.schema, &mut self.fields, self.arena, &|name| {
-                step.is_field_used_elsewhere(name)
-            })?;
+            let is_taken = |name: &str| step.is_field_used_elsewhere(name);
+            if let Some(clash) = flattener.spread(self.schema, &mut self.fields, self.arena, &is_taken)? {
+                step.doubt_column(clash.column, || describe_clash(step, &clash));
+            }
         }
         Ok(())
     }
@@ -94,6 +99,17 @@ impl<'b> RowBuilder<'b> {
         }
         Ok(())
     }
+}
+
+#[cold]
+fn describe_clash<T: Table>(step: &RowStep<'_, '_, T>, clash: &NameClash<'_>) -> String {
+    let names = Vec::from_iter(clash.path.iter().map(|name| name.clone().into_owned()));
+    let nested = if step.is_at_top() { FieldPath::Record(Path::Value(names)) } else { FieldPath::Row(names) };
+    format!(
+        "its field path names a top-level field, but flatten gives the nested field {nested} the same name. To store \
+         the nested field here, write its path in {}. Otherwise map it to another column by that path",
+        step.mapping.entry_name(clash.column)
+    )
 }
 
 /// Returns whether a step needs the fields of its row. A delete needs them only if its key or its version can

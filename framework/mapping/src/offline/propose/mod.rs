@@ -329,6 +329,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             let (name, from) = match names::place(root, &field.path) {
                 // `create` leaves out the metadata of a flattened event unless it is mapped.
                 from if is_kept && is_flattened && wanted.starts_with("__") => (wanted, from),
+                from if is_kept && nested::resembles_nested(field, &fields, self.naming) => (wanted, from),
                 _ if is_kept => (wanted, None),
                 None => continue,
                 from => (self.names.reserve_similar(&wanted), from),

@@ -43,6 +43,20 @@ pub(super) fn flattened<'b>(
     current
 }
 
+/// Returns whether the joined name of a field looks like that of a field in an object which does not contain it,
+/// as `user_agent` does beside an object `user`. Its column needs a field path, or a null `user` would clear it.
+pub(super) fn resembles_nested(
+    field: &SampledField<'_>,
+    all: &[SampledField<'_>],
+    naming: FieldNaming,
+) -> bool {
+    let name = |path: &[String]| lower_case(&naming.column_name(&path.join(SEPARATOR)));
+    let own = name(&field.path);
+
+    let mut objects = all.iter().flat_map(|other| (1..other.path.len()).map(|length| &other.path[..length]));
+    objects.any(|object| !field.path.starts_with(object) && own.starts_with(&(name(object) + SEPARATOR)))
+}
+
 /// Returns the fields of a field that is always an object, and not a map.
 pub(super) fn inner_fields<'b>(field: &SampledField<'b>) -> Vec<SampledField<'b>> {
     let is_struct = field.present().all(|node| {

@@ -1,0 +1,72 @@
+//! Recognizes a line that may be a header, although its names are not exactly those in `fields`.
+//!
+//! With `fields = ["name", "city"]`, the line `town,name` is such a line. The lines after it would probably
+//! fill the wrong columns.
+
+use std::cmp::Ordering;
+
+use oncesink_engine::Record;
+
+use super::{CsvFormat, CsvHeaderPolicy};
+use crate::decode::document::Document;
+use crate::decode::json;
+
+/// The names in `fields`, sorted so that a value is found quickly.
+pub(crate) struct HeaderNames<'t> {
+    format: &'t CsvFormat,
+    sorted: Vec<&'t str>,
+}
+
+impl<'t> HeaderNames<'t> {
+    pub(crate) const ADVICE: &'static str = "a row of the CSV may be a header that differs from fields, because at \
+        least half of its values are names from that list. If it is a header, list the fields in its order, or skip \
+        it with a table mapping that has mode = \"skip\". If the records have no header, set header = \"none\"";
+
+    /// Returns `None` if the format has no header.
+    pub(crate) fn new(format: &'t CsvFormat) -> Option<Self> {
+        let mut sorted = Vec::from_iter(format.fields.iter().map(String::as_str));
+        sorted.sort_unstable_by(|one, other| compare(one, other));
+        (format.header != CsvHeaderPolicy::None).then_some(Self { format, sorted })
+    }
+
+    /// Returns whether a decoded line may be a header. `nth` is its position, if its record has several lines.
+    #[inline]
+    pub(crate) fn may_be_header(&self, record: &Record<'_>, line: &Document<'_>, nth: Option<usize>) -> bool {
+        let (None, Ok(object)) = (line.schema, line.object()) else { return false };
+        let length = object.names().len();
+
+        let (mut first_name, mut has_several_names, mut others) = (None, false, 0);
+        for (_, field) in object.fields() {
+            match field.value.as_text().and_then(|text| self.position(text.trim())) {
+                Some(name) => has_several_names |= *first_name.get_or_insert(name) != name,
+                None if 2 * (others + 1) > length => return false,
+                None => others += 1,
+            }
+        }
+
+        // Data can equal one name by chance, so that counts only where a header would be.
+        length > 1 && (has_several_names || self.is_first_line(record, nth))
+    }
+
+    fn position(&self, text: &str) -> Option<usize> {
+        self.sorted.binary_search_by(|name| compare(name, text)).ok()
+    }
+
+    /// Returns whether a line begins its partition, or a record with several lines.
+    #[cold]
+    fn is_first_line(&self, record: &Record<'_>, nth: Option<usize>) -> bool {
+        let format = self.format;
+        let text = json::utf8(record.value().unwrap_or_default()).unwrap_or_default();
+        let mut rest = format.skip_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
+
+        // `header = "skip"` has removed such a line before the others were counted.
+        let follows_header = format.line(&mut rest).is_ok_and(|first| format.is_header(&first) == Ok(true));
+        !follows_header && nth.map_or(record.offset() == 0, |nth| nth == 0)
+    }
+}
+
+/// Orders texts without regard to case. The lengths come first, which decides most comparisons at once.
+fn compare(one: &str, other: &str) -> Ordering {
+    let lower = |byte: u8| byte.to_ascii_lowercase();
+    one.len().cmp(&other.len()).then_with(|| one.bytes().map(lower).cmp(other.bytes().map(lower)))
+}
