@@ -10,7 +10,8 @@ use oncesink::internal::StoreSource;
 use oncesink::internal::observer::{OffsetsSnapshot, StoreObserver};
 use oncesink::internal::store::SessionSharing;
 use oncesink::internal::store::StoredSinkName;
-use oncesink::internal::tables::TableWarning;
+use oncesink::internal::store::events::TableKeys;
+use oncesink::internal::tables::{TableWarning, check_keys};
 use oncesink::letters::{self, AcceptedRisks, DeadLetterFilter, RecordReadSettings, ReplayReport};
 use oncesink::store::operator_rules::CommandError;
 use oncesink::{
@@ -27,6 +28,8 @@ pub(crate) struct InspectedTargets {
     pub(crate) infers_rows: bool,
     /// Each topic with its target.
     pub(crate) targets: Vec<(Arc<str>, String)>,
+    /// The keys by which the topics find their rows.
+    pub(crate) keys: Vec<TableKeys>,
     pub(crate) warnings: BTreeSet<TableWarning>,
     pub(crate) sharing: SessionSharing,
 }
@@ -259,6 +262,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
             let targets = stored_targets(&(self.stores)(sink, &sink.group, who)?, sink, topics).await?;
             return Ok(InspectedTargets {
                 targets,
+                keys: Vec::new(),
                 warnings: BTreeSet::new(),
                 sharing: SessionSharing::Writer,
                 repetition: Repetition::Harmful,
@@ -283,6 +287,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         };
 
         Ok(InspectedTargets {
+            keys: topics.iter().flat_map(|topic| opened.table_keys(topic)).collect(),
             warnings: TableWarning::all(&opened, &targets),
             targets,
             sharing,
@@ -327,6 +332,9 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
     ) -> Result<TopicPreview, SinkError> {
         let (store, tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
         store.rollback(tx).await;
+
+        // A changed key affects which records are bad. The startup checks report a failure of this call.
+        let _ = check_keys(&store, &opened, &BTreeSet::from([topic.to_owned()])).await;
 
         sink.schemas.answer(&sampled.records, || previewed::<S, K>(&opened, sink, topic, sampled)).await?
     }

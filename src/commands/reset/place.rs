@@ -3,6 +3,7 @@
 use oncesink::TopicPartition;
 use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::internal::kafka::{Monitor, PartitionBounds};
+use oncesink::internal::store::events::TableKeys;
 use oncesink::internal::store::{LeaderEpochs, ResetGuard, ResetGuards, StoredSinkName};
 use oncesink::position::StartPolicy;
 use oncesink::store::TopicIdentity;
@@ -33,6 +34,8 @@ pub(super) struct PlannedReset {
     pub(super) repetition: Repetition,
     /// Whether the sink only concludes that its target has rows, without seeing them.
     pub(super) infers_rows: bool,
+    /// The keys by which the topic finds its rows now.
+    pub(super) keys: Vec<TableKeys>,
     pub(super) guards: ResetGuards,
 }
 
@@ -79,6 +82,7 @@ impl PlannedReset {
             to,
             repetition,
             infers_rows: inspected.infers_rows,
+            keys: inspected.keys,
             guards: ResetGuards::default(),
         })
     }

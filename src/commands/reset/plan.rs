@@ -22,7 +22,7 @@ use super::rows::{self, PlannedDeletion};
 use super::warnings::{Reload, warn_about_lost_offsets, warn_about_old_offset};
 use crate::arguments::{ResetArgs, ResetPosition};
 use crate::commands::shared::{cluster, pauses, tables};
-use crate::commands::{CommandContext, store_result, with_sink};
+use crate::commands::{CommandContext, sink_error, store_result, with_sink};
 use crate::exit::CliError;
 use crate::partition_selector::PartitionSelector;
 use crate::registry::{AnyStore, Repetition};
@@ -178,6 +178,8 @@ impl<'c> ResetPlan<'c> {
                 continue;
             }
 
+            self.accept_keys(planned).await.map_err(|failed| report.with_progress(failed))?;
+
             let paused = pauses::still_paused(context, sink, &outcome.moves).await;
             report.add_lines(paused.map_err(|failed| report.with_progress(failed))?);
 
@@ -189,6 +191,21 @@ impl<'c> ResetPlan<'c> {
 
         report.add_lines(self.renames);
         Ok(report)
+    }
+
+    /// Records the current keys of a topic that starts over. A later change is then noticed as usual.
+    async fn accept_keys(&self, planned: &PlannedReset) -> Result<(), CliError> {
+        let starts_over = self.target == ResetPosition::Policy(StartPolicy::Earliest)
+            && planned.partitions.len() == planned.partition_count as usize;
+        let keys =
+            Vec::from_iter(planned.keys.iter().map(|keys| (planned.place.topic.clone(), keys.clone())));
+
+        match self.store.tables() {
+            Ok(tables) if starts_over && !keys.is_empty() => {
+                tables.record_keys(keys).await.map_err(|failure| sink_error(self.sink, failure))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Moves the offsets of a place back, and deletes their rows. Without a prompt, this is a dry run.

@@ -6,14 +6,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncesink_engine::internal::store::events::{EventKind, TableAccess};
-use oncesink_engine::internal::tables::{GroupTargetTable, OtherGroupOffset, TableOwners, TargetTable};
+use oncesink_engine::internal::store::events::{EventKind, TableAccess, TableKeys};
+use oncesink_engine::internal::tables::{
+    GroupTargetTable, OtherGroupOffset, RecordedKeys, TableOwners, TargetTable,
+};
 use oncesink_engine::position::Interval;
 use oncesink_engine::tables::{Managed, TableAlteration, Tables};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::{EventQuery, write_event};
-use super::{SqlStore, SqlTransaction, table_owners};
+use super::{Session, SqlStore, SqlTransaction, keys, table_owners};
 
 /// The lock timeout for DDL. It is short, because all other users of the table queue up behind a waiting
 /// ALTER TABLE.
@@ -96,6 +98,17 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
 
     async fn declare_access(&self, declarations: BTreeSet<(Arc<str>, TableAccess)>) -> Result<(), Failure> {
         super::writers::declare(self.0, declarations).await
+    }
+
+    async fn recorded_keys(&self) -> Result<RecordedKeys, Failure> {
+        let mut transaction = self.0.begin_read().await?;
+        let recorded = keys::read(&mut Session::<S>::Locked(&mut transaction), self.0.group()).await?;
+        self.0.finish(transaction).await?;
+        Ok(recorded)
+    }
+
+    async fn record_keys(&self, keys: Vec<(String, TableKeys)>) -> Result<(), Failure> {
+        keys::record(self.0, keys).await
     }
 
     async fn record_owners(&self, tables: &[GroupTargetTable]) -> Result<(), Failure> {

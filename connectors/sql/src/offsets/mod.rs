@@ -15,6 +15,7 @@ mod completeness;
 mod events;
 pub(crate) mod history;
 mod initial_rows;
+pub(crate) mod keys;
 mod partition_state;
 mod rows;
 mod session;

@@ -12,6 +12,7 @@ use super::report::VerificationGap;
 use super::run::Verification;
 use super::{VerifiableDatabase, VerifyRequest};
 use crate::TableSink;
+use crate::offsets::{self, Session};
 use crate::plan::ConfiguredTableMappings;
 
 pub(super) async fn open<D: VerifiableDatabase>(
@@ -35,7 +36,14 @@ pub(super) async fn open<D: VerifiableDatabase>(
     });
     let released =
         D::execute(tx, "ROLLBACK TO SAVEPOINT oncesink_reading; RELEASE SAVEPOINT oncesink_reading").await;
-    sink.and_then(|sink| released.map(|_| sink))
+    let sink = sink.and_then(|sink| released.map(|_| sink))?;
+
+    // With a key that `run` refuses, a repair would change the wrong rows.
+    if request.predecessor.is_none() {
+        let recorded = offsets::keys::read(&mut Session::<D::Store>::Rows(tx), &request.sink.group).await?;
+        topics.iter().try_for_each(|topic| sink.check_keys(topic, &recorded))?;
+    }
+    Ok(sink)
 }
 
 /// Returns whether a failure concerns the connection or the server, and not one table.

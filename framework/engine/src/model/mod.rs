@@ -13,6 +13,7 @@ pub mod position;
 pub(crate) mod preview;
 mod reason;
 pub(crate) mod record;
+pub(crate) mod recorded_keys;
 pub(crate) mod rejection_code;
 pub(crate) mod schemas;
 pub(crate) mod settings;

@@ -6,7 +6,7 @@
 //! | Purpose | Methods |
 //! |---|---|
 //! | Prepare a write | `open_more`, `encode` |
-//! | Notice a new primary key | `check_default_keys` |
+//! | Notice a new primary key | `table_keys`, `check_keys` |
 //! | Choose the kind of transaction | `statements`, `may_commit`, `isolation` |
 //! | Avoid duplicates at a first start | `holds_rows`, `can_start_over` |
 //! | Describe the target to operators | `target_tables`, `origin`, `table_warnings` |
@@ -18,7 +18,7 @@
 //! A topic's *target* receives its rows, and is usually a table. A *managed* table is one that the sink may
 //! create or extend. A *dead letter* is a bad record that was saved instead of written.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use async_trait::async_trait;
 use serde::de::DeserializeOwned;
@@ -28,7 +28,9 @@ use crate::model::batch::{Batch, Encoded};
 use crate::model::error::SinkError;
 use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
+use crate::model::recorded_keys::RecordedKeys;
 use crate::model::store::Store;
+use crate::model::store::events::TableKeys;
 use crate::model::tables::{Foreseen, Managed, TableAlteration, TableWarning};
 
 /// The kind of SQL statements that a sink runs in its transactions. It decides how strictly the store must
@@ -220,15 +222,22 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Ok(false)
     }
 
-    /// Compares the primary keys that this newly opened instance uses by default with the `earlier` ones, and
-    /// records them there. `earlier` has the key columns by table name, and is shared by all instances that a
-    /// process opens for one sink.
+    /// Returns the keys by which a topic's records find their rows. A table that is written without a key is
+    /// left out, and one that has not been created yet has no keys.
+    #[doc(hidden)]
+    fn table_keys(&self, topic: &str) -> Vec<TableKeys> {
+        let _ = topic;
+        Vec::new()
+    }
+
+    /// Compares the keys that this newly opened instance has inferred for a topic with the recorded ones. If it
+    /// accepts a change, [`table_keys`](Sink::table_keys) reports the replaced key from then on.
     ///
     /// # Errors
     /// Fails if the instance must not be used.
     #[doc(hidden)]
-    fn check_default_keys(&self, earlier: &mut BTreeMap<String, Vec<String>>) -> Result<(), crate::Failure> {
-        let _ = earlier;
+    fn check_keys(&self, topic: &str, recorded: &RecordedKeys) -> Result<(), crate::Failure> {
+        let _ = (topic, recorded);
         Ok(())
     }
 

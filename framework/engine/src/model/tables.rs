@@ -14,8 +14,9 @@ use async_trait::async_trait;
 
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
+use crate::model::recorded_keys::RecordedKeys;
 use crate::model::sink::Sink;
-use crate::model::store::events::{EventKind, TableAccess};
+use crate::model::store::events::{EventKind, TableAccess, TableKeys};
 use crate::model::store::{Store, StoredIdentity};
 use crate::{Class, Failure, command_hints};
 
@@ -128,6 +129,19 @@ pub trait Tables: Send + Sync {
     #[doc(hidden)]
     async fn declare_access(&self, declarations: BTreeSet<(Arc<str>, TableAccess)>) -> Result<(), Failure> {
         let _ = declarations;
+        Ok(())
+    }
+
+    /// Returns the keys that this group has recorded.
+    #[doc(hidden)]
+    async fn recorded_keys(&self) -> Result<RecordedKeys, Failure> {
+        Ok(RecordedKeys::default())
+    }
+
+    /// Records the keys of each topic, unless they are already recorded.
+    #[doc(hidden)]
+    async fn record_keys(&self, keys: Vec<(String, TableKeys)>) -> Result<(), Failure> {
+        let _ = keys;
         Ok(())
     }
 

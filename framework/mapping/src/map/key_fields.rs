@@ -135,7 +135,10 @@ impl<T: Table> RowStep<'_, '_, T> {
         if left.is_empty() {
             return Ok(());
         }
-        Err(Box::new(mapping.unknown_field_error(record, &left, message(mapping, &left))))
+
+        let mut bad = mapping.unknown_field_error(record, &left, message(mapping, &left));
+        mapping.blame_replaced_key(&mut bad);
+        Err(Box::new(bad))
     }
 }
 

@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 use std::collections::HashMap;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use oncesink_engine::internal::names;
 use oncesink_engine::{BadRecord, Reason, Record};
@@ -37,6 +37,10 @@ pub struct Mapping<T> {
     pub mode: Mode,
     /// The indices of the key columns, in the order of the configuration.
     pub key: Vec<usize>,
+    /// Whether the key is the table's primary key, because the option `key` is not set.
+    pub(crate) infers_key: bool,
+    /// The key that the inferred one has replaced. If it is set, a record must name the fields of its key.
+    pub(crate) replaced_key: OnceLock<Vec<String>>,
     /// Whether a record overwrites what earlier ones have stored, so that a missed removal leaves outdated data.
     pub(crate) overwrites: bool,
     pub(crate) section: TableMappingSection,
@@ -148,12 +152,14 @@ impl<T: Table> Mapping<T> {
         section.rename_columns(|name| {
             naming.resolve(name, table.columns().iter().map(|column| column.name.as_str())).to_owned()
         })?;
-        if section.config.key.is_empty() && section.config.mode.folds() {
+        let infers_key = section.config.key.is_empty() && section.config.mode.folds();
+        if infers_key {
             section.config.key = primary_key(&*table, &section)?;
         }
         let key = checked_key_columns(&section, &*table)?;
 
         let mut mapping = Self::without_sources(&section, table, key)?;
+        mapping.infers_key = infers_key;
         mapping.find_sources(&section)?;
         // With `delete_when`, a soft delete does not need tombstones, which may be unable to name their row.
         let mut key_sources = mapping.key.iter().flat_map(|column| &mapping.sources[*column]);
@@ -209,6 +215,8 @@ impl<T: Table> Mapping<T> {
             mode: config.mode,
             overwrites: config.mode.folds() || section.write_mode == WriteMode::Replace,
             key,
+            infers_key: false,
+            replaced_key: OnceLock::new(),
             unknown,
             tombstones: match config.delete {
                 None => TombstonePolicy::Bad,
@@ -459,6 +467,9 @@ impl<T: Table> Mapping<T> {
         bad.table = Some(self.table.display());
         bad.column =
             column.and_then(|index| self.table.columns().get(index)).map(|column| column.name.clone());
+        if bad.reason == Reason::NoKey && (record.key().is_some() || !self.reads_key) {
+            self.blame_replaced_key(&mut bad);
+        }
         bad.sql_state = self.table.sql_state(bad.reason).map(ToOwned::to_owned);
         bad
     }

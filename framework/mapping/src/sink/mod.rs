@@ -10,9 +10,9 @@
 mod bypassed_triggers;
 mod changes;
 mod database;
-mod default_keys;
 mod duplicates;
 mod guards;
+mod keys;
 mod leading_zeros;
 mod locks;
 mod lookup;
@@ -24,12 +24,12 @@ mod search;
 mod shared_upserts;
 mod steps;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::marker::PhantomData;
-use std::sync::Arc;
 
 use async_trait::async_trait;
-use oncesink_engine::internal::tables::{TableWarning, TargetTable};
+use oncesink_engine::internal::store::events::TableKeys;
+use oncesink_engine::internal::tables::{RecordedKeys, TableWarning, TargetTable};
 use oncesink_engine::store::Store;
 use oncesink_engine::tables::{Foreseen, Managed, TableAlteration};
 use oncesink_engine::{
@@ -65,9 +65,6 @@ pub struct TableSink<D: Database, C = Config> {
     mappings: TopicMappings<D::Table>,
     /// The table definitions that were read, for reuse when the sink is opened for further topics.
     tables: TableCache<D>,
-    /// The tables whose primary key is the key of a mapping that names none. Reused definitions are left out,
-    /// because they can be older than those that another writer has read.
-    default_key_tables: Vec<Arc<D::Table>>,
     /// Whether the sink runs only its own SQL, or also SQL from the configuration.
     statements: Statements,
     /// Whether a configured statement calls a stored procedure, which could commit the transaction.
@@ -82,7 +79,6 @@ impl<D: Database, C> TableSink<D, C> {
         Self {
             mappings,
             tables: TableCache::new(),
-            default_key_tables: Vec::new(),
             statements: Statements::Known,
             calls_procedure: false,
             options: PhantomData,
@@ -252,8 +248,12 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
         mappings.iter().any(|mapping| mapping.doubles() || mapping.may_double())
     }
 
-    fn check_default_keys(&self, earlier: &mut BTreeMap<String, Vec<String>>) -> Result<(), Failure> {
-        self.default_key_tables.iter().try_for_each(|table| default_keys::check(&**table, earlier))
+    fn table_keys(&self, topic: &str) -> Vec<TableKeys> {
+        self.table_keys(topic)
+    }
+
+    fn check_keys(&self, topic: &str, recorded: &RecordedKeys) -> Result<(), Failure> {
+        self.check_keys(topic, recorded)
     }
 
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
@@ -304,7 +304,7 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
         let foreseen = self.mappings.foresee(records)?;
         Ok(foreseen.map(|Foreseen { alterations, sink }| Foreseen {
             alterations,
-            sink: Self { mappings: sink, tables: TableCache::new(), default_key_tables: Vec::new(), ..*self },
+            sink: Self { mappings: sink, tables: TableCache::new(), ..*self },
         }))
     }
 

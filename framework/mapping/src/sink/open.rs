@@ -65,12 +65,7 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                         continue;
                     }
 
-                    let table = sink.tables.get(tx, (name.clone(), table), &section, before(topic)).await?;
-                    let has_default_key = section.config.key.is_empty() && section.config.mode.folds();
-                    if has_default_key && sink.tables.is_fresh(&table) {
-                        sink.default_key_tables.push(Arc::clone(&table));
-                    }
-                    table
+                    sink.tables.get(tx, (name.clone(), table), &section, before(topic)).await?
                 };
 
                 let mut expressions = Vec::new();

@@ -34,10 +34,7 @@ impl ErasedConnector {
         timeout: Duration,
     ) -> Self {
         let calls = Arc::new(CallSupervisor::of_connector(K::KIND, timeout));
-        // These keys outlive writers and Kafka clients, so that only a restart of the process forgets them.
-        let default_keys = Arc::default();
-        let erased_config =
-            move || Ok(ErasedConfig::new::<S, K>(config()?, Arc::clone(&calls), Arc::clone(&default_keys)));
+        let erased_config = move || Ok(ErasedConfig::new::<S, K>(config()?, Arc::clone(&calls)));
 
         Self { store: Arc::new(ErasedStore::new::<S, K>(store)), config: Arc::new(erased_config) }
     }

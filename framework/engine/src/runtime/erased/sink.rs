@@ -1,9 +1,9 @@
 //! A [`Sink`] whose concrete type is hidden.
 
 use std::any::Any;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::marker::PhantomData;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Deserializer};
@@ -16,23 +16,18 @@ use crate::model::custom_sink::{CallSupervisor, catch_panic};
 use crate::model::error::{Failure, SinkError};
 use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
+use crate::model::recorded_keys::RecordedKeys;
 use crate::model::sink::{Isolation, Sink, Statements};
 use crate::model::store::Store;
+use crate::model::store::events::TableKeys;
 use crate::model::tables::{Foreseen, Managed, TableAlteration, TableWarning, TargetTable};
-
-/// The argument of [`Sink::check_default_keys`].
-type DefaultKeys = BTreeMap<String, Vec<String>>;
 
 /// The configuration of any sink. It knows the type of the sink, and so it can open one.
 pub(crate) struct ErasedConfig(Box<dyn SinkOpener>);
 
 impl ErasedConfig {
-    pub(super) fn new<S: Store, K: Sink<S>>(
-        config: K::Config,
-        calls: Arc<CallSupervisor>,
-        default_keys: Arc<Mutex<DefaultKeys>>,
-    ) -> Self {
-        Self(Box::new(TypedConfig::<S, K> { config, calls, default_keys }))
+    pub(super) fn new<S: Store, K: Sink<S>>(config: K::Config, calls: Arc<CallSupervisor>) -> Self {
+        Self(Box::new(TypedConfig::<S, K> { config, calls }))
     }
 }
 
@@ -57,7 +52,6 @@ trait SinkOpener: Send {
 struct TypedConfig<S: Store, K: Sink<S>> {
     config: K::Config,
     calls: Arc<CallSupervisor>,
-    default_keys: Arc<Mutex<DefaultKeys>>,
 }
 
 #[async_trait]
@@ -72,8 +66,6 @@ impl<S: Store, K: Sink<S>> SinkOpener for TypedConfig<S, K> {
             Some(before) => before.get::<S, K>().open_more(self.config, topics, tx.get_mut()).await?,
             None => K::open(self.config, topics, tx.get_mut()).await?,
         };
-
-        opened.check_default_keys(&mut self.default_keys.lock().unwrap_or_else(PoisonError::into_inner))?;
         Ok(ErasedSink::new(opened, self.calls))
     }
 }
@@ -103,7 +95,8 @@ trait OpenSink: Any + Send + Sync {
     fn infers_rows(&self, topic: &str) -> bool;
     fn can_duplicate(&self, topic: &str) -> bool;
     async fn can_start_over(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
-    fn check_default_keys(&self, earlier: &mut DefaultKeys) -> Result<(), Failure>;
+    fn table_keys(&self, topic: &str) -> Vec<TableKeys>;
+    fn check_keys(&self, topic: &str, recorded: &RecordedKeys) -> Result<(), Failure>;
     fn target_tables(&self, topic: &str) -> Vec<TargetTable>;
     fn origin(&self, topic: &str) -> Option<Origin>;
     fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError>;
@@ -160,8 +153,12 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
         self.sink.can_start_over(tx.get_mut(), topic).await
     }
 
-    fn check_default_keys(&self, earlier: &mut DefaultKeys) -> Result<(), Failure> {
-        self.sink.check_default_keys(earlier)
+    fn table_keys(&self, topic: &str) -> Vec<TableKeys> {
+        self.sink.table_keys(topic)
+    }
+
+    fn check_keys(&self, topic: &str, recorded: &RecordedKeys) -> Result<(), Failure> {
+        self.sink.check_keys(topic, recorded)
     }
 
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
@@ -294,8 +291,12 @@ impl Sink<ErasedStore> for ErasedSink {
         self.0.can_start_over(tx, topic).await
     }
 
-    fn check_default_keys(&self, earlier: &mut DefaultKeys) -> Result<(), Failure> {
-        self.0.check_default_keys(earlier)
+    fn table_keys(&self, topic: &str) -> Vec<TableKeys> {
+        self.0.table_keys(topic)
+    }
+
+    fn check_keys(&self, topic: &str, recorded: &RecordedKeys) -> Result<(), Failure> {
+        self.0.check_keys(topic, recorded)
     }
 
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {

@@ -52,6 +52,7 @@ use crate::config::{KafkaSection, SinkConfig, SinkSection};
 use crate::model::error::{Class, Failure};
 use crate::model::inbox::{self, SeenIds};
 use crate::model::record::TopicPartition;
+use crate::model::recorded_keys::check_keys;
 use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::{Identity, Store};
@@ -376,6 +377,12 @@ async fn open_targets<S: Store, K: Sink<S>>(
     let (session, sink) =
         opened.map_err(|failure| retry_unless_config_error(failure).of_sink(&settings.name))?;
     drop(session);
+
+    if let Err(failure) = check_keys(&**store, &sink, names).await {
+        // The check of oncesink's own tables names the fix for a missing table or privilege.
+        store.verify().await.map_err(retry_own_table_error)?;
+        return Err(failure);
+    }
 
     let topic_targets = names.iter().map(|topic| (topic.as_str().into(), sink.target(topic))).collect();
     Ok(OpenedTargets { sink: Some(sink), topic_targets })

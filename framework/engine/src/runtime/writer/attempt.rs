@@ -16,6 +16,7 @@ use crate::model::batch::{Batch, EncodingResult};
 use crate::model::custom_sink::stray_commit;
 use crate::model::error::{BadRecord, Class, Failure, SinkError};
 use crate::model::inbox::DedupePlan;
+use crate::model::recorded_keys::check_and_record_keys;
 use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
 use crate::model::sink::Sink;
@@ -353,12 +354,13 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     ) -> Result<SinkConnection<S, K>, Failure> {
         let opening = async {
             let config = (self.config)().map_err(as_transient_refusal)?;
-            open_reusing::<S, K>(&self.store, session, previous_sink, config, topics)
-                .await
-                .map_err(as_table_failure)
+            let (session, sink) =
+                open_reusing::<S, K>(&self.store, session, previous_sink, config, topics).await?;
+            check_and_record_keys(&*self.store, &sink, topics).await?;
+            Ok((session, sink))
         };
-        let (session, sink) =
-            tokio::time::timeout(self.call_max, opening).await.map_err(|_| connect_timeout())??;
+        let opened = tokio::time::timeout(self.call_max, opening).await.map_err(|_| connect_timeout())?;
+        let (session, sink) = opened.map_err(as_table_failure)?;
 
         let sink = OpenedSink {
             sink: Arc::new(sink),

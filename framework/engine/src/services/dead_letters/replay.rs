@@ -25,6 +25,7 @@ use crate::model::inbox::{self, DedupeOptions};
 use crate::model::position::{Interval, after};
 use crate::model::preview::Touches;
 use crate::model::record::{Record, TopicPartition};
+use crate::model::recorded_keys::check_keys;
 use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
@@ -305,6 +306,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let (session, sink) =
             self.timed(open_on::<S, K>(self.store, session, (self.config)()?, &topics)).await?;
         self.session = Some(session);
+
+        self.timed(check_keys(&**self.store, &sink, &topics)).await?;
         Ok(sink)
     }
 

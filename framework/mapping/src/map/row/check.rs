@@ -200,7 +200,9 @@ impl<'b> RowBuilder<'b> {
             Ok::<_, Box<BadRecord>>(key)
         };
         if as_key(&in_key)? != as_key(&in_value)? || in_value.is_null() {
-            return Err(Box::new(differing_key_error(step, column, self.fields.name_in(slot, mapping))));
+            let mut bad = differing_key_error(step, column, self.fields.name_in(slot, mapping));
+            mapping.blame_replaced_key(&mut bad);
+            return Err(Box::new(bad));
         }
         Ok(())
     }

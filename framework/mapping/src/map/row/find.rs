@@ -189,6 +189,11 @@ impl<'b> RowBuilder<'b> {
         let convert = |field: FieldValue<'b>| converter.convert(&field, context);
         let convert_metadata =
             |field: FieldValue<'b>| converter.convert(&field, ConversionContext::generic(arena));
+        // If the value has the field of the key column, a later check compares it with the record key.
+        let is_in_value = || {
+            (step.action == RowAction::Write || mapping.section.delete_when.is_some())
+                && mapping.key_fields_in_value.iter().any(|(_, slot)| self.fields.values[*slot].is_some())
+        };
 
         Ok(match step.input.key.as_ref().unwrap_or(&RecordKey::None) {
             RecordKey::Scalar(_) | RecordKey::Text(_) if !alone => {
@@ -196,6 +201,14 @@ impl<'b> RowBuilder<'b> {
                 let message =
                     format!("the key is not a JSON object, but there are several key columns{advice}");
                 return Err(RecordError::new(Reason::NoKey, message));
+            }
+            RecordKey::Scalar(_) | RecordKey::Text(_)
+                if mapping.replaced_key.get().is_some() && !is_in_value() =>
+            {
+                return Err(RecordError::new(
+                    Reason::NoKey,
+                    "neither the key nor the value names the key column",
+                ));
             }
             RecordKey::Scalar(node) => Some(convert((*node).into())),
             RecordKey::Text(text) => Some(convert_metadata(FieldValue::without_schema(Value::Text(text)))),

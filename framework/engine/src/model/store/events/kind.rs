@@ -87,6 +87,8 @@ event_kinds! {
     InitialRows = "initial_rows", Bookkeeping;
     /// The group began to use certain paths for its event ids.
     DedupePaths = "dedupe_paths", Bookkeeping;
+    /// The records of a topic began to find their rows in a table by certain keys.
+    TableKeys = "table_keys", Bookkeeping;
     /// A partition could not be claimed, so its row could not record the reason.
     Blocked = "blocked", Information;
     /// The sink found a lower offset than it had stored. The rows were lost together with the offset.

@@ -5,9 +5,11 @@
 
 mod kind;
 mod table_access;
+mod table_keys;
 
 pub use self::kind::{EventKind, EventPurpose};
 pub use self::table_access::TableAccess;
+pub use self::table_keys::TableKeys;
 use crate::model::position::Interval;
 
 const LETTERS_IN: &str = " of the dead letters in ";
@@ -42,6 +44,8 @@ pub enum Event {
     TableAccess(TableAccess),
     /// The paths of the option `dedupe`.
     DedupePaths(Vec<String>),
+    /// The keys of the topic's mappings for one table.
+    TableKeys(TableKeys),
 }
 
 impl EventKind {
@@ -65,6 +69,7 @@ impl Event {
             Self::TableFilled { .. } => EventKind::TableFilled,
             Self::TableAccess(_) => EventKind::TableAccess,
             Self::DedupePaths(_) => EventKind::DedupePaths,
+            Self::TableKeys(_) => EventKind::TableKeys,
         }
     }
 
@@ -88,6 +93,7 @@ impl Event {
             Self::TableFilled { table, table_id } => format!("{table}{ID_PREFIX}{table_id})"),
             Self::TableAccess(access) => access.to_string(),
             Self::DedupePaths(paths) => serde_json::json!(paths).to_string(),
+            Self::TableKeys(keys) => serde_json::to_string(keys).unwrap_or_default(),
         }
     }
 
@@ -133,6 +139,7 @@ impl Event {
             }
             EventKind::TableAccess => Self::TableAccess(TableAccess::parse(reason)),
             EventKind::DedupePaths => Self::DedupePaths(serde_json::from_str(reason).ok()?),
+            EventKind::TableKeys => Self::TableKeys(serde_json::from_str(reason).ok()?),
             _ => return None,
         })
     }

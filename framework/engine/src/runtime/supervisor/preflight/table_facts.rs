@@ -1,4 +1,5 @@
-//! Records what `verify` and `reset --delete-rows` need to know about a table, before a sink writes to it.
+//! Records what later starts, `verify` and `reset --delete-rows` need to know about a table, before a sink
+//! writes to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,12 +7,14 @@ use std::sync::Arc;
 use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure};
 use crate::model::position::StartPolicy;
+use crate::model::recorded_keys::check_and_record_keys;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::store::events::TableAccess;
 use crate::model::tables::{Tables, TargetTable, target_tables};
 
-/// Declares how the sink writes its tables, and counts their rows. `targets` has the target of each topic.
+/// Records the keys of the sink's tables, declares how it writes them, and counts their rows. `targets` has the
+/// target of each topic.
 pub(super) async fn record_table_facts<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &S,
@@ -19,6 +22,8 @@ pub(super) async fn record_table_facts<S: Store, K: Sink<S>>(
     targets: &[(Arc<str>, String)],
 ) -> Result<(), Failure> {
     let Some((sink, recorder)) = sink.zip(store.tables()) else { return Ok(()) };
+    check_and_record_keys(store, sink, &targets.iter().map(|(topic, _)| topic.to_string()).collect()).await?;
+
     let accepts_rows =
         settings.into_rows || settings.start_group.is_some() || settings.start == StartPolicy::Latest;
 
