@@ -119,9 +119,17 @@ impl Database for Postgres {
         plan: &EncodedBatch,
     ) -> Result<Written, SinkError> {
         // After a failure, write the batch in a way that finds its bad records.
-        if batch.has_failed_before() {
-            return search::write_again(tx, batch, mappings, plan).await;
+        let mut written = if batch.has_failed_before() {
+            search::write_again(tx, batch, mappings, plan).await
+        } else {
+            write::write(tx, batch, plan).await
+        };
+
+        if let Err(error) = &mut written {
+            let is_named =
+                |table: &Table, name: &str| table.conflict_indexes.iter().any(|index| index.relation == name);
+            sink::blame_taken_ids(error, batch, mappings, is_named);
         }
-        write::write(tx, batch, plan).await
+        written
     }
 }

@@ -28,6 +28,9 @@ pub(super) fn of(table: &Table, mut rules: NewRowRules, is_replica: bool) -> Tab
         if refers_to_itself || words.iter().any(is_related) {
             behaviour.related_columns.extend(MYSQL.columns_named_in(&text, &table.columns));
         }
+        if words.iter().any(|word| ["AUTO_INCREMENT", "nextval"].contains(word)) {
+            behaviour.sequence_columns.extend(MYSQL.columns_named_in(words[0], &table.columns));
+        }
         // MariaDB marks a JSON column with a check, which its default always passes.
         let expressions = MYSQL.row_expressions(&text).concat();
         if words.first().is_some_and(|name| expressions != format!("json_valid {name} ")) {

@@ -21,6 +21,9 @@ use crate::sink::TableChanges;
 /// begins with these digits. Two more digits say which index has matched, and the server's message quotes them.
 const OTHER_ROW_MARK: &str = "184467440737095510";
 
+/// The same for `insert-ignore` without a key, if the server has generated an ID that another row has.
+pub(super) const TAKEN_ID_MARK: &str = "18446744073709551599";
+
 /// The values that rows propose for an AUTO_INCREMENT column, which their records omit.
 pub(super) struct ProposedIds {
     pub(super) column: usize,
@@ -35,6 +38,7 @@ pub(super) fn may_omit(table_changes: &TableChanges, column: usize) -> bool {
     table_changes.table.omissions.accepts_default(column)
         && (table_changes.mode != Mode::Upsert || table_changes.table.omissions.can_keep(column))
         && table_changes.changes.merge().version != Some(column)
+        && !table_changes.rejects_taken_id(column)
 }
 
 /// Returns the indexes through which ON DUPLICATE KEY UPDATE can meet a row that is not the record's own. Those
@@ -126,6 +130,7 @@ impl<'p> SqlBuilder<'p> {
 
         if table_changes.mode != Mode::Insert {
             let mut guards = Vec::from_iter(own_row_guard(table_changes));
+            guards.extend(taken_id_guard(table_changes, &columns));
             if let Some(ids) = ids.filter(|ids| ids.counts_conflicts) {
                 let id = name(&table_changes.table, ids.column);
                 guards.push(format!(
@@ -276,4 +281,20 @@ fn own_row_guard(table_changes: &TableChanges) -> Option<String> {
         guard += &format!(" WHEN {} THEN {}", matches(names), overflow(nth));
     }
     Some(format!("{guard} ELSE {} END", overflow(compared.count())))
+}
+
+/// Returns a condition that fails if a row with these columns has met another one through a generated ID. That
+/// happens when AUTO_INCREMENT has reached the limit of its type, or when a sequence of MariaDB is behind.
+fn taken_id_guard(table_changes: &TableChanges, columns: &[usize]) -> Option<String> {
+    let table = &*table_changes.table;
+    let mut matches = Vec::new();
+
+    for index in table.unique.iter().filter(|index| index.is_whole() && table.readable) {
+        let names = index.columns.iter().flatten().map(String::as_str);
+        if table_changes.is_index_of_ids(names.clone(), columns) {
+            let equal = names.map(quote::identifier).map(|name| format!("{name} = VALUES({name})"));
+            matches.push(Vec::from_iter(equal).join(" AND "));
+        }
+    }
+    (!matches.is_empty()).then(|| format!("{TAKEN_ID_MARK} + IF({}, 1000, 0)", matches.join(" OR ")))
 }

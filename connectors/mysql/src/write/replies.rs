@@ -2,7 +2,7 @@
 
 use oncesink_engine::Failure;
 use oncesink_engine::internal::FailureCause;
-use oncesink_sql::internal::sink::{MissingRow, Operation};
+use oncesink_sql::internal::sink::{MissingRow, Operation, blame_taken_id};
 use oncesink_sql::plan::{RecordPosition, Table as _};
 use sqlx::Row;
 
@@ -84,14 +84,19 @@ pub(super) fn check(
 /// Converts a database error, and adds the operation and the table.
 fn failed(step: &Step<'_>, error: sqlx::Error) -> Failure {
     let table = &step.table_changes.table;
-    let conflict = error
-        .as_database_error()
-        .and_then(|error| insert::describe_conflict(step.table_changes, error.message()));
+    let message = error.as_database_error().map_or("", |error| error.message());
+    let is_taken_id = message.contains(insert::TAKEN_ID_MARK);
+    let conflict =
+        is_taken_id.then(String::new).or_else(|| insert::describe_conflict(step.table_changes, message));
+
     let mut failure = Failure::from(error);
     if let Some(conflict) =
         conflict.filter(|_| failure.has_cause(FailureCause::ErrorNumber(ER_DATA_OUT_OF_RANGE)))
     {
         failure = classify::classify_error(ER_DUP_ENTRY, "23000", &conflict);
+        if is_taken_id {
+            blame_taken_id(&mut failure);
+        }
     }
     if let Some(data) = &mut failure.data
         && step.operation != Operation::Custom

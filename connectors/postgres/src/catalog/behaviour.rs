@@ -92,6 +92,8 @@ pub(super) async fn read(tx: &mut Tx, table: &mut Table, mut rules: NewRowRules)
 
     if row.try_get("has_sequences")? {
         table.sequences = super::sequence::read(tx, table).await?;
+        table.behaviour.sequence_columns = table.sequences.iter().map(|sequence| sequence.column).collect();
+        table.conflict_indexes = super::conflicts::read(tx, table).await?;
     }
     Ok(())
 }

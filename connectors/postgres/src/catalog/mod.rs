@@ -9,6 +9,7 @@
 //! COPY declares no types, so without the check an altered column could misinterpret our bytes.
 
 mod behaviour;
+mod conflicts;
 pub(crate) mod declared;
 mod fingerprint;
 mod identity;
@@ -39,6 +40,7 @@ use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, NonFinite, TypedValue};
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 use sqlx::postgres::types::Oid;
 
+pub(crate) use conflicts::ConflictIndex;
 pub(crate) use fingerprint::{FINGERPRINTS, TableFingerprint, fingerprints};
 pub(crate) use identity::check_replica_identity;
 #[cfg(feature = "testing")]
@@ -119,6 +121,8 @@ pub struct Table {
     pub(crate) primary: Vec<String>,
     /// The columns of each unique index that is not partial, deferrable or on an expression.
     pub(crate) unique: Vec<Vec<String>>,
+    /// All indexes on which an insert can conflict. They are read only for a table that has sequences.
+    pub(crate) conflict_indexes: Vec<ConflictIndex>,
     /// The partition key, which limits the unique indexes that the table can have.
     pub(crate) partitioning: oncesink_sql::internal::Partitioning,
     /// The columns that a hash partitioning combines with other columns.

@@ -10,6 +10,7 @@ use oncesink_sql::internal::text_version;
 use oncesink_sql::plan::{AcceptedValueKind, MergeRules, Mode};
 
 use super::partitioned::LookupForm;
+use super::taken_ids::IgnoredConflicts;
 use super::{RowSource, WriteStatement, expression, single_row};
 use crate::catalog::Table;
 use crate::quote;
@@ -117,6 +118,9 @@ pub(super) fn on_conflict(
     let new = |column| or_stored(table, kept, column, proposed(column));
     let set = match table_changes.mode {
         Mode::Insert => return String::new(),
+        Mode::InsertIgnore if key.is_empty() => {
+            return IgnoredConflicts::new(table_changes, columns).clause();
+        }
         Mode::InsertIgnore => Vec::new(),
         _ => assignments(table, &table_changes.key, merge, columns, optional, new),
     };

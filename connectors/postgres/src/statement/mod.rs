@@ -18,6 +18,7 @@ mod partitioned;
 pub(crate) mod replanning;
 mod shared_upsert;
 pub(crate) mod single_row;
+mod taken_ids;
 
 pub(crate) use array::{RowSource, append_cell};
 pub(crate) use lookup::is_long_lock;
@@ -26,6 +27,7 @@ pub(crate) use shared_upsert::kept_columns;
 use oncesink_sql::internal::sink::{MissingRow, Operation};
 use oncesink_sql::plan::Mode;
 
+use self::taken_ids::IgnoredConflicts;
 use crate::catalog::SequenceColumn;
 use crate::sink::{Run, Step, TableChanges};
 
@@ -119,15 +121,19 @@ fn must_keep_order(run: &Run<'_>) -> bool {
     run.step.is_ordered && run.rows.len() > 1
 }
 
-/// Returns whether each row needs its own INSERT. That is so if the rows set no column, or if an AFTER
-/// trigger would otherwise see later rows. Rows that may refer to each other stay together despite a trigger.
+/// Returns whether each row needs its own INSERT. That is so if the rows set no column, if an AFTER trigger
+/// would otherwise see later rows, or if ignored rows must be examined. Rows that may refer to each other stay
+/// together in the last two cases.
 fn inserts_need_single_rows(run: &Run<'_>) -> bool {
     let TableChanges { table, mode, changes, .. } = run.step.table_changes;
     let is_upsert = *mode == Mode::Upsert;
-    let is_needed_by_triggers =
-        must_keep_order(run) && table.triggers_need_single_rows(is_upsert) && !is_self_referential(run);
+    let stored = changes.merge().stored_columns(&run.columns);
 
-    is_needed_by_triggers || changes.merge().stored_columns(&run.columns).is_empty()
+    let is_needed_by_triggers = must_keep_order(run) && table.triggers_need_single_rows(is_upsert);
+    let is_examined = !table.lacks_plpgsql
+        && matches!(IgnoredConflicts::new(run.step.table_changes, &stored), IgnoredConflicts::Examined(_));
+
+    ((is_needed_by_triggers || is_examined) && !is_self_referential(run)) || stored.is_empty()
 }
 
 /// Returns whether a statement for all rows would have to search every child table. The planner skips a child

@@ -6,6 +6,7 @@
 use oncesink_sql::internal::sink::Operation;
 use oncesink_sql::plan::Mode;
 
+use super::taken_ids::IgnoredConflicts;
 use super::{by_key, insert, lookup, replanning};
 use crate::catalog::Table;
 use crate::quote;
@@ -138,7 +139,11 @@ impl RowStatements<'_> {
         let copied =
             sequences.iter().filter(|sequence| sequence.may_reuse_id).map(|sequence| sequence.column);
         match &Vec::from_iter(copied)[..] {
-            [] => only(self.insert(&[])),
+            [] => {
+                let conflicts = IgnoredConflicts::new(table_changes, &self.stored());
+                let if_missing = conflicts.examination(&table_changes.table, &self.plain_insert(&[]));
+                RowCommands { if_missing, ..only(self.insert(&[])) }
+            }
             copied => self.look_up(Some(self.by_key(self.insert(copied))), Some(self.insert(&[]))),
         }
     }
@@ -176,12 +181,16 @@ impl RowStatements<'_> {
 
     /// Returns an INSERT that proposes the stored values of the `copied` columns.
     fn insert(&self, copied: &[usize]) -> String {
-        let table_changes = self.step.table_changes;
-        let table = &*table_changes.table;
+        self.plain_insert(copied)
+            + &by_key::on_conflict(self.step.table_changes, &self.stored(), self.optional, &[])
+    }
+
+    /// Like [`Self::insert`], but without ON CONFLICT.
+    fn plain_insert(&self, copied: &[usize]) -> String {
+        let table = &*self.step.table_changes.table;
         let stored = self.stored();
-        let conflict = by_key::on_conflict(table_changes, &stored, self.optional, &[]);
         if stored.is_empty() {
-            return format!("INSERT INTO {} DEFAULT VALUES{conflict}", table.sql());
+            return format!("INSERT INTO {} DEFAULT VALUES", table.sql());
         }
 
         let old = by_key::column_of(table, "t");
@@ -189,7 +198,7 @@ impl RowStatements<'_> {
             Vec::from_iter(stored.iter().map(|column| self.value_or(*column, default(table, *column))));
         values.extend(copied.iter().map(|column| format!("(SELECT {} {})", old(*column), self.own_row())));
         let into = insert::into(table, &[&stored[..], copied].concat());
-        format!("INSERT INTO {into} VALUES ({}){conflict}", values.join(", "))
+        format!("INSERT INTO {into} VALUES ({})", values.join(", "))
     }
 
     /// Proposes the row with the stored values of the omitted columns, and undoes what the triggers have

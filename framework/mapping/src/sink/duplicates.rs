@@ -1,10 +1,22 @@
 //! Refers the error for a duplicate key to the manual. It names no remedy, because the remedy for one of its
 //! causes drops or overwrites rows if it has another.
+//!
+//! The exception is a *taken ID*: a number that the database has generated for a new row, although another row
+//! has it. That says nothing about the record, so `insert-ignore` must not drop it as a duplicate.
 
-use oncesink_engine::{Reason, SinkError};
+use oncesink_engine::{Batch, Failure, Reason, SinkError};
+
+use super::changes::TableChanges;
+use crate::batch::encode::TopicMappings;
+use crate::table::column::Table;
+use crate::table::mode::Mode;
 
 const CAUSES: &str =
     ". For the possible causes, see \"Duplicate keys\" in docs/operations/troubleshooting.md";
+
+const TAKEN_ID: &str = ". The database has generated an ID that another row already has, so the record may be \
+    new, and insert-ignore does not drop it. Move the sequence past the highest ID, or widen the column if its \
+    numbers have run out. See \"Duplicate keys\" in docs/operations/troubleshooting.md";
 
 pub(crate) fn refer_to_manual(error: &mut SinkError) {
     match error {
@@ -18,5 +30,75 @@ pub(crate) fn refer_to_manual(error: &mut SinkError) {
                 failure.message += CAUSES;
             }
         }
+    }
+}
+
+/// Marks the failure for a duplicate key as that for a taken ID.
+pub fn blame_taken_id(failure: &mut Failure) {
+    if let Some(data) = &mut failure.data {
+        data.reason = Reason::Ambiguous;
+        failure.message += TAKEN_ID;
+    }
+}
+
+/// Marks each duplicate key as a taken ID if only `insert-ignore` without a key writes its table, because that
+/// mode ignores every other conflict. `is_named` says whether a name in an error stands for a table.
+pub fn blame_taken_ids<T: Table>(
+    error: &mut SinkError,
+    batch: &Batch,
+    mappings: &TopicMappings<T>,
+    is_named: impl Fn(&T, &str) -> bool,
+) {
+    let is_taken_id = |topic: &str, reason: Reason, table: Option<&str>| {
+        let mut writers = mappings.all_of(topic).unwrap_or_default();
+        writers.retain(|mapping| table.is_some_and(|name| is_named(&mapping.table, name)));
+        reason == Reason::Unique
+            && !writers.is_empty()
+            && writers.iter().all(|mapping| mapping.mode == Mode::InsertIgnore && mapping.key.is_empty())
+    };
+
+    match error {
+        SinkError::Bad(records) => {
+            for bad in records {
+                if is_taken_id(&bad.place.topic, bad.reason, bad.table.as_deref()) {
+                    bad.reason = Reason::Ambiguous;
+                    bad.message += TAKEN_ID;
+                }
+            }
+        }
+        SinkError::Failed(failure) => {
+            let mut topics = batch.parts().iter().map(|part| &part.topic_partition().topic);
+            let data = failure.data.as_ref();
+            if data.is_some_and(|data| {
+                topics.all(|topic| is_taken_id(topic, data.reason, data.table.as_deref()))
+            }) {
+                blame_taken_id(failure);
+            }
+        }
+    }
+}
+
+impl<T: Table> TableChanges<T> {
+    /// Returns whether a column can get a taken ID that must not be ignored, if a row omits it. A trigger that
+    /// sets the column may derive it from the record.
+    pub fn rejects_taken_id(&self, column: usize) -> bool {
+        let (behaviour, name) = (self.table.behaviour(), &self.table.columns()[column].name);
+
+        self.mode == Mode::InsertIgnore
+            && self.key.is_empty()
+            && behaviour.sequence_columns.contains(&column)
+            && !behaviour
+                .triggers
+                .iter()
+                .any(|trigger| trigger.is_before && trigger.on_insert && trigger.sets(name))
+    }
+
+    /// Returns whether a conflict on an index of these columns is a taken ID, for a row that sets the `stored`
+    /// columns.
+    pub fn is_index_of_ids<'n>(&self, mut index: impl Iterator<Item = &'n str>, stored: &[usize]) -> bool {
+        index.all(|name| {
+            let column = self.table.columns().iter().position(|column| column.name == name);
+            column.is_some_and(|column| !stored.contains(&column) && self.rejects_taken_id(column))
+        })
     }
 }

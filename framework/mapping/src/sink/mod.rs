@@ -39,6 +39,7 @@ use oncesink_engine::{
 
 pub use self::changes::{BatchChanges, TableChanges};
 pub use self::database::{Database, StoredOffsetRow};
+pub use self::duplicates::{blame_taken_id, blame_taken_ids};
 pub use self::locks::add_lock_steps;
 pub use self::outcome::{BatchSummary, MissingRow};
 pub use self::runs::Run;

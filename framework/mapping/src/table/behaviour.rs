@@ -22,6 +22,8 @@ pub struct TableBehaviour {
     /// The columns through which one row depends on others. They are in a unique index or a foreign key to the
     /// table itself, or they hold generated IDs.
     pub related_columns: Vec<usize>,
+    /// The columns that get a number from a sequence or from AUTO_INCREMENT if a row omits them.
+    pub sequence_columns: Vec<usize>,
     /// Set if a BEFORE INSERT trigger may see every row that an upsert proposes, even if its key exists.
     pub insert_triggers: Option<InsertTriggers>,
     /// Whether the server's upsert fires update triggers even for a row that it leaves alone.
@@ -45,6 +47,7 @@ pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     has_hidden_rows: false,
     parents: Vec::new(),
     related_columns: Vec::new(),
+    sequence_columns: Vec::new(),
     insert_triggers: None,
     conflicts_fire_triggers: false,
     locks_gaps: false,
