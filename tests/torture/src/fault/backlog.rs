@@ -17,18 +17,17 @@ use crate::settings::protocol_options;
 use crate::testbed::{STEP_TIMEOUT, Testbed};
 
 /// The first load waits for the row that its foreign key refers to, and retries all partitions meanwhile.
-pub(crate) const FIRST_LOAD: Kind = kind("join_during_first_load", |random| Backlog::of(random, 0));
+pub(crate) const FIRST_LOAD: Kind =
+    restricted(Kind::new("join_during_first_load", 20, |random| Backlog::of(random, 0)));
 /// All partitions stop at a bad record, and a reset moves them past it.
-pub(crate) const AFTER_RESET: Kind = kind("join_after_reset", |random| Backlog::of(random, 1));
+pub(crate) const AFTER_RESET: Kind =
+    restricted(Kind::new("join_after_reset", 20, |random| Backlog::of(random, 1)));
 
 const PARTITIONS: u64 = 40;
 const RECORDS_PER_PARTITION: u64 = 10_000;
 
-const fn kind(name: &'static str, make: fn(SeededRandom) -> Box<dyn Fault>) -> Kind {
-    Kind::new(name, 20, make)
-        .at_least_minutes(10)
-        .in_directions(&[Direction::Sink])
-        .on_targets(&[Target::Postgres])
+const fn restricted(kind: Kind) -> Kind {
+    kind.at_least_minutes(10).in_directions(&[Direction::Sink]).on_targets(&[Target::Postgres])
 }
 
 /// The configuration of the additional sink.
