@@ -7,6 +7,7 @@ mod binlog_events;
 pub(crate) mod capabilities;
 mod csv_conditions;
 mod debezium_types;
+mod decisions;
 mod envelopes;
 mod expressions;
 mod fixture;

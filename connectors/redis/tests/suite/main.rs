@@ -8,6 +8,7 @@ mod changed_keys;
 mod conditions;
 mod configuration;
 mod conformance;
+mod decisions;
 mod fixture;
 mod integrity;
 mod nulls;

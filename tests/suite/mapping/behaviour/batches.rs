@@ -98,6 +98,12 @@ async fn write_and_check<W: CaseDatabase>(name: &str, case: &Case, size: usize, 
         .collect();
     found.sort_unstable();
     assert_eq!(found, expected.bad, "{context}: bad records: {messages:#?}");
+    for advice in &expected.advice {
+        assert!(
+            messages.iter().any(|message| message.contains(advice)),
+            "{context}: {advice}: {messages:#?}"
+        );
+    }
     for (query, rows) in &expected.rows {
         assert_eq!(&db.rows(query).await, rows, "{context}: {query}");
     }

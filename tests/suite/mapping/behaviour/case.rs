@@ -79,6 +79,8 @@ pub(crate) struct RecordCounts {
 pub(crate) struct Expected {
     pub(crate) rows: Vec<(String, Vec<String>)>,
     pub(crate) bad: Vec<BadAt>,
+    /// Texts of which each must be in the message of some bad record.
+    pub(crate) advice: Vec<&'static str>,
     pub(crate) counts: Option<RecordCounts>,
 }
 
@@ -121,6 +123,20 @@ impl Case {
         }
     }
 
+    /// Creates a case in which several configurations get the same records. Each variant has a name for its
+    /// topic and its table, and its mappings as inline tables of TOML. `{t}` stands for that name.
+    pub(crate) fn variants(ddl: &str, variants: &[(&str, &str)], records: &[Rec]) -> Self {
+        let (mut all_ddl, mut tables, mut all_records) = (String::new(), String::new(), Vec::new());
+        for (name, mappings) in variants {
+            all_ddl += &format!("{};", ddl.replace("{t}", name));
+            tables += &format!("tables.{name} = [{}]\n", mappings.replace("{t}", name));
+            all_records.extend(records.iter().map(|record| record.clone().at(name, 0)));
+        }
+
+        let keys = toml::from_str::<serde_json::Value>(&tables).expect(&tables).to_string();
+        Self { keys, ..Self::new(&all_ddl, "") }.records(all_records)
+    }
+
     /// Adds statements for one database, which run after the common ones.
     pub(crate) fn then_on(mut self, database: Database, ddl: &str) -> Self {
         self.ddl.push((Some(database), ddl.to_owned()));
@@ -158,6 +174,12 @@ impl Case {
 
     pub(crate) fn bad<const N: usize>(mut self, bad: [BadAt; N]) -> Self {
         self.expected.bad = bad.to_vec();
+        self
+    }
+
+    /// Expects each of these texts in the message of a bad record.
+    pub(crate) fn advice<const N: usize>(mut self, advice: [&'static str; N]) -> Self {
+        self.expected.advice = advice.to_vec();
         self
     }
 

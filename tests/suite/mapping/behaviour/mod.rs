@@ -34,6 +34,12 @@ macro_rules! cases {
             cases!(@test $name mysql Mysql);
         }
     };
+    (@tests $name:ident but postgres) => {
+        mod $name {
+            cases!(@test $name mysql Mysql);
+            cases!(@test $name sqlite Sqlite);
+        }
+    };
     (@tests $name:ident but mysql) => {
         mod $name {
             cases!(@test $name postgres Postgres);
@@ -54,7 +60,9 @@ mod collected;
 mod conditions;
 mod csv;
 mod deletes;
+mod exclusions;
 mod flattened;
+mod guesses;
 mod iso_times;
 mod key_fields;
 mod keys;
@@ -64,10 +72,14 @@ mod modes;
 mod names;
 mod null_objects;
 mod nulls;
+mod numbers;
 mod omitted_nulls;
 mod paths;
+mod placeholders;
+mod removals;
 mod sections;
 mod shuffled;
+mod similar_names;
 mod snapshots;
 mod statements;
 mod sums;

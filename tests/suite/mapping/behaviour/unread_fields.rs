@@ -5,10 +5,14 @@ use super::case::{Case, kv, v};
 cases!(
     unmapped_rest_of_an_object_counts_as_an_unknown_field,
     unmapped_rest_of_the_key_counts_as_an_unknown_field,
+    field_that_nothing_reads_needs_a_decision,
+    field_beside_or_instead_of_the_rows_needs_a_decision,
+    object_that_a_column_reads_is_unread_if_the_rows_are_missing,
+    nulls_metadata_deletes_and_skips_have_nothing_to_read,
 );
 
-/// The table `unsaid` has no `unknown_fields` option. There, the unmapped rest of an object does not reject a
-/// record.
+/// The table `unsaid` has no `unknown_fields` option. There, the unmapped rest of an object has another reason
+/// code, for which a record is never skipped.
 fn unmapped_rest_of_an_object_counts_as_an_unknown_field() -> Case {
     let ddl = |table: &str| format!("CREATE TABLE {table} (id integer, customer_id integer, rest json);");
     let keys = |table: &str, words: &str| {
@@ -47,11 +51,14 @@ fn unmapped_rest_of_an_object_counts_as_an_unknown_field() -> Case {
             ],
         )
         .rows("SELECT id, customer_id FROM lax ORDER BY id", all)
-        .rows("SELECT id, customer_id FROM unsaid ORDER BY id", all)
+        .rows("SELECT id, customer_id FROM unsaid ORDER BY id", ["1|7", "5|null"])
         .bad([
             ("strict", 0, 1, "unknown_field", Some("customer.name")),
             ("strict", 0, 2, "unknown_field", Some("customer.address")),
             ("strict", 0, 3, "unknown_field", Some("customer")),
+            ("unsaid", 0, 1, "unread_field", Some("customer.name")),
+            ("unsaid", 0, 2, "unread_field", Some("customer.address")),
+            ("unsaid", 0, 3, "unread_field", Some("customer")),
         ])
 }
 
@@ -71,4 +78,86 @@ fn unmapped_rest_of_the_key_counts_as_an_unknown_field() -> Case {
     .rows("SELECT id, tenant FROM strict", ["1|4"])
     .rows("SELECT id, tenant FROM unsaid ORDER BY id", ["1|4", "2|4"])
     .bad([("strict", 0, 1, "unknown_field", Some("tenant.name"))])
+}
+
+fn field_that_nothing_reads_needs_a_decision() -> Case {
+    Case::variants(
+        "CREATE TABLE {t} (id integer, n integer, rest json)",
+        &[
+            ("partly", "{ columns.n = 'value.o.a' }"),
+            ("tested", "{ when.'value.o.a' = 1, unknown_fields = 'merge:rest' }"),
+            ("two", "{ columns.n = 'value.o.a' }, { columns.n = 'value.o.b' }"),
+            ("advised", "{ columns.n = 'value.o.a', exclude = ['value.o.b', 'value.o.c'] }"),
+            ("whole", "{ columns.n = 'value.o.a', columns.rest = 'value.o' }"),
+        ],
+        &[v(r#"{"id":1,"o":{"a":1,"b":2,"c":3}}"#)],
+    )
+    .bad([
+        ("partly", 0, 0, "unread_field", Some("o.b")),
+        ("tested", 0, 0, "unread_field", Some("o.b")),
+        ("two", 0, 0, "unread_field", Some("o.c")),
+    ])
+    .advice([r#"exclude = ["value.o.b", "value.o.c"]"#])
+    .rows("SELECT id, n FROM advised", ["1|1"])
+    .rows("SELECT id, n FROM whole", ["1|1"])
+}
+
+fn field_beside_or_instead_of_the_rows_needs_a_decision() -> Case {
+    Case::variants(
+        "CREATE TABLE {t} (n integer)",
+        &[
+            ("unsaid", "{ rows = 'value.lines' }"),
+            ("advised", "{ rows = 'value.lines', exclude = ['value.total', 'value.refunded'] }"),
+            ("lax", "{ rows = 'value.lines', unknown_fields = 'ignore' }"),
+        ],
+        &[v(r#"{"total":9,"lines":[{"n":1}]}"#), v(r#"{"lines":null,"refunded":{"cents":5}}"#)],
+    )
+    .bad([
+        ("unsaid", 0, 0, "unread_field", Some("total")),
+        ("unsaid", 0, 1, "unread_field", Some("refunded")),
+    ])
+    .advice([r#"exclude = ["value.total"]"#, r#"exclude = ["value.refunded"]"#])
+    .rows("SELECT n FROM advised", ["1"])
+    .rows("SELECT n FROM lax", ["1"])
+}
+
+fn object_that_a_column_reads_is_unread_if_the_rows_are_missing() -> Case {
+    Case::new(
+        "CREATE TABLE t (n integer, buyer json)",
+        r#""rows":"value.lines","columns":{"buyer":"value.buyer"}"#,
+    )
+    .records([
+        v(r#"{"buyer":{"lines":[{"n":1}]}}"#),
+        v(r#"{"buyer":{"name":"Oda"},"lines":[]}"#),
+        v(r#"{"buyer":{"name":"Oda"},"lines":null}"#),
+        v(r#"{"buyer":{"name":"Oda"},"lines":[{"n":2}]}"#),
+    ])
+    .bad([("t", 0, 0, "unread_field", Some("buyer"))])
+    .advice([r#"rows = "value.lines" is missing"#])
+    .rows("SELECT n FROM t", ["2"])
+}
+
+fn nulls_metadata_deletes_and_skips_have_nothing_to_read() -> Case {
+    let ddl = |table: &str| format!("CREATE TABLE {table} (id integer PRIMARY KEY);");
+    Case::new(&["nested", "cloud", "maxwell", "removed"].map(ddl).concat(), "")
+        .tables(
+            r#""nested":{"columns":{"id":"value.o.id"}},"cloud":{"rows":"value.data"},"maxwell":{"rows":"value.data"},
+               "removed":[{"mode":"skip","when":{"value.o.op":"noise"}},
+                          {"mode":"upsert","columns":{"id":"value.o.id"},"delete_when":{"value.o.op":"delete"}}]"#,
+        )
+        .records([
+            v(r#"{"o":{"id":1,"note":null,"tags":[]}}"#).at("nested", 0),
+            v(r#"{"specversion":"1.0","id":"a","source":"/s","type":"t","traceparent":"x","data":{"id":2}}"#)
+                .at("cloud", 0),
+            v(r#"{"database":"d","table":"t","type":"update","ts":1,"xid":2,"commit":true,"data":{"id":3},"old":{"id":2}}"#)
+                .at("maxwell", 0),
+            v(r#"{"o":{"id":4}}"#).at("removed", 0),
+            v(r#"{"o":{"id":5}}"#).at("removed", 0),
+            v(r#"{"o":{"id":4,"op":"delete","who":"x"}}"#).at("removed", 0),
+            v(r#"{"o":{"id":5,"op":"noise","who":"x"}}"#).at("removed", 0),
+        ])
+        .rows("SELECT id FROM nested", ["1"])
+        .rows("SELECT id FROM cloud", ["2"])
+        .rows("SELECT id FROM maxwell", ["3"])
+        .rows("SELECT id FROM removed", ["5"])
 }

@@ -5,6 +5,7 @@
 
 mod conditions;
 mod equivalent_mappings;
+mod every_value;
 mod history;
 mod last_record;
 mod new_fields;

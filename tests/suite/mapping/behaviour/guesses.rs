@@ -1,0 +1,119 @@
+//! A record that a mapping could read in two ways is bad until an option decides.
+
+use super::case::{Case, kv, v};
+
+cases!(
+    envelope_of_a_key_needs_a_decision,
+    envelope_of_a_value_needs_a_decision,
+    null_that_hides_a_later_path_needs_a_decision,
+    optional_decides_what_an_update_does_to_collected_fields,
+    own_soft_delete_value_is_bad_only_if_it_differs,
+    own_deletion_time_is_bad_unless_it_is_a_placeholder,
+);
+
+fn envelope_of_a_key_needs_a_decision() -> Case {
+    let mapping = |options: &str| format!("{{ columns.id = 'key'{options} }}");
+    Case::variants(
+        "CREATE TABLE {t} (id varchar(99), n integer)",
+        &[
+            ("unsaid", &mapping("")),
+            ("opened", &mapping(", unwrap_key = true")),
+            ("closed", &mapping(", unwrap_key = false")),
+        ],
+        &[kv(r#"{"schema":{"type":"string"},"payload":"A"}"#, r#"{"n":1}"#), kv("B", r#"{"n":2}"#)],
+    )
+    .bad([("unsaid", 0, 0, "ambiguous", None)])
+    .advice(["unwrap_key = false", "unwrap_key = true"])
+    .rows("SELECT id FROM unsaid", ["B"])
+    .rows("SELECT id FROM opened ORDER BY n", ["A", "B"])
+    .rows("SELECT id FROM closed ORDER BY n", [r#"{"schema":{"type":"string"},"payload":"A"}"#, "B"])
+}
+
+fn envelope_of_a_value_needs_a_decision() -> Case {
+    let mapping = |options: &str| format!("{{ unknown_fields = 'column:rest'{options} }}");
+    Case::variants(
+        "CREATE TABLE {t} (n integer, rest json)",
+        &[
+            ("unsaid", &mapping("")),
+            ("opened", &mapping(", unwrap_value = true")),
+            ("closed", &mapping(", unwrap_value = false")),
+        ],
+        &[v(r#"{"schema":null,"payload":{"other":1}}"#), v(r#"{"schema":null,"payload":{"n":2}}"#)],
+    )
+    .bad([("unsaid", 0, 0, "ambiguous", None)])
+    .advice(["unwrap_value = false", "unwrap_value = true"])
+    .rows("SELECT n FROM unsaid", ["2"])
+    .rows("SELECT count(*), count(n) FROM opened", ["2|1"])
+    .rows("SELECT count(*), count(n) FROM closed", ["2|0"])
+}
+
+fn null_that_hides_a_later_path_needs_a_decision() -> Case {
+    let mapping =
+        |options: &str| format!("{{ columns.mail = {{ from = ['value.email', 'value.mail']{options} }} }}");
+    Case::variants(
+        "CREATE TABLE {t} (id integer, mail varchar(9))",
+        &[
+            ("unsaid", &mapping("")),
+            ("later", &mapping(", coalesce = true")),
+            ("earlier", &mapping(", coalesce = false")),
+        ],
+        &[
+            v(r#"{"id":1,"email":null,"mail":"a@b"}"#),
+            v(r#"{"id":2,"email":null,"mail":null}"#),
+            v(r#"{"id":3,"email":"c@d","mail":null}"#),
+        ],
+    )
+    .bad([("unsaid", 0, 0, "ambiguous", Some("mail"))])
+    .advice(["coalesce = true", "coalesce = false"])
+    .rows("SELECT id, mail FROM unsaid ORDER BY id", ["2|null", "3|c@d"])
+    .rows("SELECT mail FROM later ORDER BY id", ["a@b", "null", "c@d"])
+    .rows("SELECT mail FROM earlier ORDER BY id", ["null", "null", "c@d"])
+}
+
+fn optional_decides_what_an_update_does_to_collected_fields() -> Case {
+    let mapping = |optional: bool| {
+        format!("{{ mode = 'upsert', unknown_fields = 'column:rest', columns.rest.optional = {optional} }}")
+    };
+    Case::variants(
+        "CREATE TABLE {t} (id integer PRIMARY KEY, n integer, rest json)",
+        &[("cleared", &mapping(true)), ("kept", &mapping(false))],
+        &[kv("1", r#"{"n":1,"a":1}"#), kv("1", r#"{"n":2}"#)],
+    )
+    .rows("SELECT n, count(rest) FROM cleared GROUP BY n", ["2|0"])
+    .rows("SELECT n, count(rest) FROM kept GROUP BY n", ["2|1"])
+}
+
+fn own_soft_delete_value_is_bad_only_if_it_differs() -> Case {
+    let mapping = |options: &str| {
+        format!("{{ mode = 'upsert', delete = 'soft:gone', unknown_fields = 'ignore'{options} }}")
+    };
+    Case::variants(
+        "CREATE TABLE {t} (id integer PRIMARY KEY, gone boolean); INSERT INTO {t} VALUES (1, false)",
+        &[
+            ("unsaid", &mapping("")),
+            ("excluded", &mapping(", exclude = ['gone']")),
+            ("tested", &mapping(", delete_when.'value.gone' = true")),
+        ],
+        &[
+            kv("1", r#"{"gone":true}"#),
+            kv("2", r#"{"gone":false}"#),
+            kv("3", r#"{"gone":0}"#),
+            kv("4", r#"{"gone":null}"#),
+        ],
+    )
+    .bad([("unsaid", 0, 0, "ambiguous", Some("gone"))])
+    .advice(["test it in delete_when", r#"add "gone" to exclude"#])
+    .rows("SELECT count(*) FROM unsaid WHERE NOT gone", ["4"])
+    .rows("SELECT count(*) FROM excluded WHERE NOT gone", ["4"])
+    .rows("SELECT id FROM tested WHERE gone", ["1"])
+}
+
+fn own_deletion_time_is_bad_unless_it_is_a_placeholder() -> Case {
+    Case::variants(
+        "CREATE TABLE t (id integer PRIMARY KEY, gone_at timestamptz, doc json)",
+        &[("t", "{ mode = 'upsert', delete = 'soft:gone_at', names = 'snake-case', columns.doc = 'value' }")],
+        &[kv("1", r#"{"goneAt":"2026-01-02T03:04:05Z"}"#), kv("2", r#"{"goneAt":"0001-01-01T00:00:00Z"}"#)],
+    )
+    .bad([("t", 0, 0, "ambiguous", Some("gone_at"))])
+    .rows("SELECT id FROM t WHERE gone_at IS NULL", ["2"])
+}
