@@ -317,7 +317,7 @@ mod tests {
         let arena = RecordArena::default();
         let (csv, mut out) =
             (CsvFormat::new(vec!["id".into(), "note".into()], Some(delimiter))?, JsonWriter::new(&arena));
-        csv.json(text, false, 0, &mut out).map_err(|error| error.to_string())?;
+        csv.json(text, false, 0, &mut out).map_err(|error| format!("{}: {error}", error.reason.code()))?;
         Ok(serde_json::from_str(out.since(0).unwrap()).unwrap())
     }
 

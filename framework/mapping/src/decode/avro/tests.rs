@@ -26,7 +26,8 @@ fn decode(schema: &RegisteredSchema, digits: &str) -> Result<(String, Arc<Schema
     let arena = RecordArena::default();
     let (compiled, bytes, mut out) =
         (compile(schema)?, hex::decode(digits).unwrap(), JsonWriter::new(&arena));
-    let (decoder, bytes) = compiled.select(&bytes, None).map_err(|error| error.to_string())?;
+    let (decoder, bytes) =
+        compiled.select(&bytes, None).map_err(|error| format!("{}: {error}", error.reason.code()))?;
     out.begin(bytes.len(), schema.text.len());
     let fields = decoder
         .schema()
@@ -38,7 +39,8 @@ fn decode(schema: &RegisteredSchema, digits: &str) -> Result<(String, Arc<Schema
         fields.is_none_or(|fields| fields.is_some() == json.is_ok()),
         "both ways take {digits}, or neither"
     );
-    json.and_then(|()| out.rewrite_as_document(0, decoder.schema())).map_err(|error| error.to_string())?;
+    json.and_then(|()| out.rewrite_as_document(0, decoder.schema()))
+        .map_err(|error| format!("{}: {error}", error.reason.code()))?;
     Ok((out.since(0).unwrap().to_owned(), Arc::clone(decoder.schema())))
 }
 

@@ -40,7 +40,7 @@ async fn look_up(
     let part = Part::whole(Arc::new(slice.build()));
     let record = part.records().next().unwrap();
     let answer = schemas.answer(&[record], || ask(&record)).await.map_err(|failure| failure.message)?;
-    Ok(answer.map_err(|lack| lack.refusal().1))
+    Ok(answer.map_err(|lack| lack.refusal()).map_err(|(reason, why)| format!("{}: {why}", reason.code())))
 }
 
 async fn seven(schemas: &Schemas, topic: &str) -> Result<Result<Arc<RegisteredSchema>, String>, String> {

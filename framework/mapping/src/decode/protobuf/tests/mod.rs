@@ -28,7 +28,7 @@ fn both_ways(schema: &dyn CompiledSchema, bytes: &[u8]) -> (Result<String, Strin
     let mut out = JsonWriter::new(&arena);
     out.begin(bytes.len(), 4096);
     let json = decoder.json(bytes, &mut out).map(|()| out.since(0).unwrap().to_owned());
-    let json = json.map_err(|error| error.to_string());
+    let json = json.map_err(|error| format!("{}: {error}", error.reason.code()));
     assert!(
         json.as_ref()
             .err()
