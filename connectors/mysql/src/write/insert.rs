@@ -13,7 +13,7 @@ use oncesink_sql::internal::sink::StepRow;
 use oncesink_sql::plan::{AcceptedValueKind, Mode};
 
 use super::sql_builder::{SqlBuilder, branch, is_text, name, not_older};
-use crate::catalog::{UniqueIndex, unique};
+use crate::catalog::{Table, UniqueIndex, unique};
 use crate::quote;
 use crate::sink::TableChanges;
 
@@ -214,8 +214,7 @@ fn assignments(
     if changed.is_empty() {
         // Setting a column to its own value leaves the row unchanged. Unlike IGNORE, it hides no errors in
         // the new row.
-        let stored = || table.columns.iter().position(|column| column.takes != AcceptedValueKind::Generated);
-        let any = table_changes.key.first().copied().or_else(stored).unwrap_or_default();
+        let any = table_changes.key.first().copied().unwrap_or_else(|| column_to_reassign(table));
         return assign(any, &format!("{}.{}", table.sql(), name(table, any)), guards);
     }
 
@@ -243,6 +242,16 @@ fn assignments(
         assign(*column, &format!("VALUES({name})"), conditions)
     });
     all.collect::<Vec<_>>().join(", ")
+}
+
+/// Returns a column that can be set to its own value. MySQL rejects that for an AUTO_INCREMENT column if the same
+/// statement has generated the value.
+fn column_to_reassign(table: &Table) -> usize {
+    let mut stored =
+        (0..table.columns.len()).filter(|nth| table.columns[*nth].takes != AcceptedValueKind::Generated);
+    let is_safe =
+        |nth: &usize| table.auto_increment != Some(*nth) && table.readable && table.columns[*nth].updatable;
+    stored.clone().find(is_safe).or_else(|| stored.next()).unwrap_or_default()
 }
 
 /// Returns the condition for assigning a column of a row with a version. Columns are assigned in order. Once
