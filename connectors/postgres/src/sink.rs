@@ -6,7 +6,7 @@ use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::Database;
 use oncesink_sql::internal::offline::TableFactory;
 use oncesink_sql::internal::sink;
-use oncesink_sql::plan::{Config, RecordPosition, TableMappingSection, TableName, TopicMappings};
+use oncesink_sql::plan::{Config, Mode, RecordPosition, TableMappingSection, TableName, TopicMappings};
 use oncesink_sql::statement::Statement;
 
 use crate::catalog::{self, RequiredOperations, Table};
@@ -49,6 +49,10 @@ impl Database for Postgres {
         if options.is_copy() || tx.is_replica() {
             let objects = catalog::read_objects(tx, &table).await?;
             table.objects.extend(objects);
+        }
+
+        if options.mode() == Mode::InsertIgnore && options.key().is_empty() {
+            catalog::find_taken_ids(tx, &mut table).await?;
         }
 
         // A user's code, such as a trigger, may leave state in a session that other sinks must not see.

@@ -1,8 +1,10 @@
-//! Reads every index on which an insert can conflict, for a table whose IDs come from a sequence.
+//! Reads every index on which an insert can conflict, for a table whose IDs come from a sequence, and finds the
+//! sequences that are behind.
 
 use sqlx::Row;
 
 use super::{Table, partitions_of};
+use crate::quote;
 use crate::store::Tx;
 
 /// Lists the unique indexes and exclusion constraints of the table `$1` and of its partitions.
@@ -17,6 +19,16 @@ const INDEXES: &str = "
       FROM pg_catalog.pg_index i
      WHERE i.indrelid = ANY ($1::oid || @partitions) AND (i.indisunique OR i.indisexclusion)
      ORDER BY 1";
+
+/// Returns a query for the next number of the sequence `$1`, if our role can find it out. Without the privilege
+/// SELECT, that is only possible after the first call.
+const NEXT_NUMBER: &str = "
+    SELECT CASE WHEN has_sequence_privilege(c.oid, 'SELECT') AND has_schema_privilege(c.relnamespace, 'USAGE')
+                THEN format('SELECT last_value::numeric + is_called::int * %s FROM %s', s.seqincrement, c.oid::regclass)
+                WHEN has_sequence_privilege(c.oid, 'USAGE')
+                THEN format('SELECT pg_catalog.pg_sequence_last_value(%s::oid)::numeric + %s', c.oid, s.seqincrement) END
+      FROM pg_catalog.pg_sequence s JOIN pg_catalog.pg_class c ON c.oid = s.seqrelid
+     WHERE s.seqrelid = $1";
 
 /// A unique index or an exclusion constraint.
 #[derive(Clone, Debug)]
@@ -44,4 +56,30 @@ pub(super) async fn read(tx: &mut Tx, table: &Table) -> Result<Vec<ConflictIndex
         });
     }
     Ok(indexes)
+}
+
+/// Notes the unique columns whose next number is already in the table. A partitioned table is left out, because
+/// the query would lock all its partitions.
+pub(crate) async fn find_taken_ids(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::Error> {
+    for sequence in &table.sequences {
+        let name = &table.columns[sequence.column].name;
+        let can_look_up = table.partitioning.columns.is_empty()
+            && table.unique.iter().any(|index| index == std::slice::from_ref(name))
+            && table.readable_and_insertable.contains(&sequence.column);
+        let Some(oid) = sequence.callable.filter(|_| can_look_up) else { continue };
+
+        let query = sqlx::query_scalar(NEXT_NUMBER).persistent(false).bind(oid);
+        let Some(next): Option<String> = query.fetch_one(tx.sql()).await? else { continue };
+
+        // The snapshot precedes the reading of the sequence, so it has no row that has drawn this number.
+        let query = format!(
+            "SELECT EXISTS (SELECT 1 FROM {} WHERE {} = (SELECT n::bigint FROM ({next}) AS s (n) WHERE abs(n) < 9e18))",
+            table.sql(),
+            quote::identifier(name)
+        );
+        if sqlx::query_scalar(&query).persistent(false).fetch_one(tx.sql()).await? {
+            table.behaviour.columns_with_taken_id.push(sequence.column);
+        }
+    }
+    Ok(())
 }

@@ -40,7 +40,7 @@ use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, NonFinite, TypedValue};
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 use sqlx::postgres::types::Oid;
 
-pub(crate) use conflicts::ConflictIndex;
+pub(crate) use conflicts::{ConflictIndex, find_taken_ids};
 pub(crate) use fingerprint::{FINGERPRINTS, TableFingerprint, fingerprints};
 pub(crate) use identity::check_replica_identity;
 #[cfg(feature = "testing")]

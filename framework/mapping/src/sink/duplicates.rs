@@ -4,17 +4,18 @@
 //! The exception is a *taken ID*: a number that the database has generated for a new row, although another row
 //! has it. That says nothing about the record, so `insert-ignore` must not drop it as a duplicate.
 
-use oncesink_engine::{Batch, Failure, Reason, SinkError};
+use oncesink_engine::{Batch, Failure, Preview, Reason, Record, SinkError};
 
 use super::changes::TableChanges;
 use crate::batch::encode::TopicMappings;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
+use crate::table::trigger::Trigger;
 
 const CAUSES: &str =
     ". For the possible causes, see \"Duplicate keys\" in docs/operations/troubleshooting.md";
 
-const TAKEN_ID: &str = ". The database has generated an ID that another row already has, so the record may be \
+const TAKEN_ID: &str = ". The ID that the database generates belongs to another row, so the record may be \
     new, and insert-ignore does not drop it. Move the sequence past the highest ID, or widen the column if its \
     numbers have run out. See \"Duplicate keys\" in docs/operations/troubleshooting.md";
 
@@ -78,19 +79,49 @@ pub fn blame_taken_ids<T: Table>(
     }
 }
 
-impl<T: Table> TableChanges<T> {
-    /// Returns whether a column can get a taken ID that must not be ignored, if a row omits it. A trigger that
-    /// sets the column may derive it from the record.
-    pub fn rejects_taken_id(&self, column: usize) -> bool {
-        let (behaviour, name) = (self.table.behaviour(), &self.table.columns()[column].name);
+/// Fails if one of the rows that a record would become is about to get a taken ID.
+pub(super) fn foresee_taken_id<T: Table>(
+    mappings: &TopicMappings<T>,
+    record: &Record<'_>,
+    previews: &[(String, Preview)],
+) -> Result<(), SinkError> {
+    for mapping in mappings.all_of(record.topic()).unwrap_or_default() {
+        let table = &*mapping.table;
+        for column in &table.behaviour().columns_with_taken_id {
+            let name = &table.columns()[*column].name;
+            let omits_it = |(target, preview): &(String, Preview)| {
+                *target == table.display()
+                    && matches!(preview, Preview::Row(cells) if cells.iter().all(|(set, _)| set != name))
+            };
 
-        self.mode == Mode::InsertIgnore
-            && self.key.is_empty()
-            && behaviour.sequence_columns.contains(&column)
-            && !behaviour
-                .triggers
-                .iter()
-                .any(|trigger| trigger.is_before && trigger.on_insert && trigger.sets(name))
+            if rejects_taken_id(table, mapping.mode, &mapping.key, *column)
+                && mapping.merge.expression(*column).is_none()
+                && previews.iter().any(omits_it)
+            {
+                let message =
+                    format!("the sequence of column {}.{name} is behind{TAKEN_ID}", table.display());
+                return Err(mapping.bad_record(record, Reason::Ambiguous, message, Some(*column)).into());
+            }
+        }
+    }
+    Ok(())
+}
+
+/// A trigger that sets the column may derive it from the record, so its conflicts are duplicates.
+fn rejects_taken_id(table: &impl Table, mode: Mode, key: &[usize], column: usize) -> bool {
+    let (behaviour, name) = (table.behaviour(), &table.columns()[column].name);
+    let sets_column = |trigger: &Trigger| trigger.is_before && trigger.on_insert && trigger.sets(name);
+
+    mode == Mode::InsertIgnore
+        && key.is_empty()
+        && behaviour.sequence_columns.contains(&column)
+        && !behaviour.triggers.iter().any(sets_column)
+}
+
+impl<T: Table> TableChanges<T> {
+    /// Returns whether a row that omits a column can get a taken ID there, which must not be ignored.
+    pub fn rejects_taken_id(&self, column: usize) -> bool {
+        rejects_taken_id(&*self.table, self.mode, &self.key, column)
     }
 
     /// Returns whether a conflict on an index of these columns is a taken ID, for a row that sets the `stored`

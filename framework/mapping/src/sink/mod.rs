@@ -278,7 +278,9 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
     }
 
     fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
-        self.mappings.previews(record)
+        let previews = self.mappings.previews(record)?;
+        duplicates::foresee_taken_id(&self.mappings, record, &previews)?;
+        Ok(previews)
     }
 
     fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {

@@ -24,6 +24,9 @@ pub struct TableBehaviour {
     pub related_columns: Vec<usize>,
     /// The columns that get a number from a sequence or from AUTO_INCREMENT if a row omits them.
     pub sequence_columns: Vec<usize>,
+    /// Those of them that are unique, and whose next number was already in the table when it was read. Only
+    /// `insert-ignore` needs them.
+    pub columns_with_taken_id: Vec<usize>,
     /// Set if a BEFORE INSERT trigger may see every row that an upsert proposes, even if its key exists.
     pub insert_triggers: Option<InsertTriggers>,
     /// Whether the server's upsert fires update triggers even for a row that it leaves alone.
@@ -48,6 +51,7 @@ pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     parents: Vec::new(),
     related_columns: Vec::new(),
     sequence_columns: Vec::new(),
+    columns_with_taken_id: Vec::new(),
     insert_triggers: None,
     conflicts_fire_triggers: false,
     locks_gaps: false,
