@@ -1,6 +1,6 @@
 //! The stored form of events, and the manual's statement for pruning them.
 
-use oncesink::internal::store::events::{Event, EventKind, EventPurpose, TableAccess};
+use oncesink::internal::store::events::{Event, EventKind, EventPurpose, TableAccess, TableKeys};
 use oncesink::position::Interval;
 use oncesink_test_support::kafka::Record;
 
@@ -14,6 +14,10 @@ on_all!(
 #[test]
 fn stored_texts_are_printed_and_parsed_unchanged() {
     let range = Interval { from: 2, to: 30 };
+    let mut keys = TableKeys::default();
+    (keys.table, keys.named) = ("s.t".into(), vec![vec!["a".into(), "b".into()]]);
+    (keys.inferred, keys.replaced) = (Some(vec!["id".into()]), Some(vec!["nr".into()]));
+
     let cases = [
         ("skipped", "3 in t", EventKind::Skipped.with_reason("3 in t")),
         (
@@ -59,6 +63,11 @@ fn stored_texts_are_printed_and_parsed_unchanged() {
             Event::TableAccess(TableAccess::SqlNaming(vec!["t".into()])),
         ),
         ("table_access", "may change any table", Event::TableAccess(TableAccess::AnyTable)),
+        (
+            "table_keys",
+            r#"{"table":"s.t","inferred":["id"],"replaced":["nr"],"named":[["a","b"]]}"#,
+            Event::TableKeys(keys),
+        ),
     ];
     for (kind, reason, event) in cases {
         assert_eq!(event.kind().name(), kind);

@@ -3,6 +3,7 @@
 mod postgres_checks;
 mod primary_keys;
 mod restarts;
+mod taken_ids;
 
 use oncesink::{Part, TopicPartition};
 use oncesink_test_support::database::Session;
