@@ -15,16 +15,20 @@ use crate::model::store::events::TableKeys;
 pub struct RecordedKeys {
     /// The key is the topic and the table.
     by_topic: BTreeMap<(String, String), TableKeys>,
-    /// The last keys of each table that include an inferred one, from any topic.
+    /// The last keys of each table that include an inferred one, from any topic, unless that topic has
+    /// since given the inferred key up.
     inferred: BTreeMap<String, TableKeys>,
 }
 
 impl RecordedKeys {
     /// Adds the keys of the next event.
     pub fn push(&mut self, topic: &str, keys: TableKeys) {
+        let before = self.of_topic(topic, &keys.table).and_then(|before| before.inferred.as_ref());
+        let has_chosen_another = before.is_some_and(|before| !keys.named.contains(before));
+
         if keys.inferred.is_some() {
             self.inferred.insert(keys.table.clone(), keys.clone());
-        } else if keys.is_empty() {
+        } else if has_chosen_another {
             self.inferred.remove(&keys.table);
         }
         self.by_topic.insert((topic.to_owned(), keys.table.clone()), keys);

@@ -28,7 +28,7 @@ on_all!(
     #[slow_on(mysql, sqlite)]
     the_first_start_records_the_current_key_once,
     #[slow_on(mysql, sqlite)]
-    a_new_topic_does_not_adopt_a_new_primary_key,
+    a_new_topic_adopts_a_new_primary_key_only_after_an_earlier_one,
     #[slow_on(mysql, sqlite)]
     a_replay_and_a_repair_do_not_use_a_new_primary_key,
 );
@@ -287,16 +287,27 @@ async fn the_first_start_records_the_current_key_once<P: TestDatabase>() {
     assert!(matches!(&reasons[..], [only] if only.ends_with(r#"t","inferred":["id"]}"#)), "{reasons:?}");
 }
 
-async fn a_new_topic_does_not_adopt_a_new_primary_key<P: TestDatabase>() {
+async fn a_new_topic_adopts_a_new_primary_key_only_after_an_earlier_one<P: TestDatabase>() {
     let mut pipeline = stopped::<P>(DELETES).await;
     change_keys(&pipeline.schema, "id", Some("nr")).await;
 
     let topic = pipeline.kafka.topic("later", 1).await;
     pipeline.kafka.produce(&topic, [tombstone("2")]).await;
-    pipeline.more_topics = format!(", {topic:?}");
+    let add_topic = |pipeline: &mut TestPipeline<P>| {
+        pipeline.more_topics = format!(", {topic:?}");
+        pipeline.sink_lines += &format!("\ntables.{topic:?} = {{ table = 't', mode = 'upsert', {DELETES} }}");
+    };
+
     configure(&mut pipeline, &format!("{DELETES}, key = ['nr']"));
-    pipeline.sink_lines += &format!("\ntables.{topic:?} = {{ table = 't', mode = 'upsert', {DELETES} }}");
+    add_topic(&mut pipeline);
     assert_stops(&pipeline, CHANGED).await;
+
+    pipeline.more_topics.clear();
+    configure(&mut pipeline, &format!("{DELETES}, key = ['id']"));
+    pipeline.run_until_end().await;
+    add_topic(&mut pipeline);
+    pipeline.run_until_end().await;
+    assert_eq!(rows(&pipeline.schema).await, WITHOUT_ID_2);
 }
 
 async fn a_replay_and_a_repair_do_not_use_a_new_primary_key<P: TestDatabase>() {
