@@ -266,6 +266,10 @@ impl RowSettingsTranslator<'_> {
         };
 
         self.settings.take(KEY, self.draft.rows.set("delete", delete));
+        // `ExtractField$Value` turns a record whose field is null into a tombstone.
+        if self.chain.rows.is_some() && self.by_key {
+            self.draft.rows.set("null_rows", if by_tombstone { "delete" } else { "keep" });
+        }
         if let Some(word) = delete_events {
             self.draft.rows.set("delete_events", word);
         }
@@ -344,8 +348,13 @@ impl RowSettingsTranslator<'_> {
         if self.chain.is_allow_list {
             self.draft.rows.set("by_name", false);
             self.draft.rows.set("unknown_fields", "ignore");
-        } else if !self.chain.removed_fields.is_empty() && !self.has_text_values() {
-            self.draft.rows.set("exclude", Vec::from_iter(self.chain.removed_fields));
+        } else if !self.has_text_values() {
+            // `ExtractField$Value` drops everything around its field.
+            let around = self.chain.rows.as_ref().map(|_| "value.*".to_owned());
+            let excluded = Vec::from_iter(self.chain.removed_fields.into_iter().chain(around));
+            if !excluded.is_empty() {
+                self.draft.rows.set("exclude", excluded);
+            }
         }
         for (name, mut column) in self.chain.columns {
             if let Err(why) = name_parameter(&name, &mut column) {

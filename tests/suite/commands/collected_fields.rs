@@ -181,14 +181,13 @@ async fn check_and_run_warn_about_options_that_lose_or_keep_the_wrong_values() {
     let pipeline = GeneratedPipeline::<Schema>::upserting().await;
     pipeline.execute("ALTER TABLE {table} ADD COLUMN at timestamp").await;
     pipeline.produce(&[r#"{"id":1,"customer":{"tel":"1"},"cardNumber":"2"}"#]).await;
-    pipeline.edit("merge:other_fields", "column:other_fields");
     pipeline.edit(
         "flatten =",
         "exclude = ['customer.tel', 'card_number']\n\
          columns.at = { timestamp_converter = { target = 'timestamp', format = 'dd/MM/yyyy' } }\nflatten =",
     );
 
-    let warnings = ["replaces all fields", "customer_tel", "To exclude cardNumber", "Use time_format"];
+    let warnings = ["To exclude cardNumber", "Use time_format"];
     for command in ["oncesink check", RUN] {
         let output = pipeline.folder.assert_output(command, 0, "").await;
         assert!(warnings.iter().all(|warning| output.contains(warning)), "{output}");
@@ -196,7 +195,7 @@ async fn check_and_run_warn_about_options_that_lose_or_keep_the_wrong_values() {
 
     pipeline.edit(
         "['customer.tel', 'card_number']",
-        "['customer_tel', 'cardNumber']\nconvert_like = 'confluent-jdbc'\ncolumns.other_fields.optional = true",
+        "['customer.tel', 'cardNumber']\nconvert_like = 'confluent-jdbc'",
     );
     let output = pipeline.folder.assert_output("oncesink check", 0, "").await;
     assert!(!warnings.iter().any(|warning| output.contains(warning)), "{output}");

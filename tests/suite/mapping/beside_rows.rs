@@ -1,8 +1,8 @@
-//! The data beside `rows` is written, makes its record bad, or causes a warning that the manual's remedy ends.
+//! The data beside `rows` is written, or makes its record bad until the manual's remedy is applied.
 
 use oncesink_test_support::kafka::Record;
 
-use crate::harness::{Sqlite, TIMEOUT, TestDatabase, TestPipeline};
+use crate::harness::{Sqlite, TestDatabase, TestPipeline};
 
 const PAID: &str = r#"{"paid":{"n":1}}"#;
 const CART: &str = r#"{"id":1,"cart":{"lines":[{"n":1}],"coupon":"hunter2"}}"#;
@@ -50,8 +50,7 @@ async fn an_explicit_error_rejects_the_data_of_a_record_without_rows() {
 
     let mapping =
         "{ table = 'lines', rows = 'value.paid', columns.id = 'value.id', unknown_fields = 'error' }";
-    let log = output(&mut pipeline, mapping, "run --until-end").await;
-    assert!(!log.contains("whole record"), "{log}");
+    output(&mut pipeline, mapping, "run --until-end").await;
 
     let bad = ["1 refunded", "2 note", "3 note", "4 refunded", "7 cancelled"];
     assert_eq!(pipeline.schema.texts(DEAD_LETTERS).await, bad.map(|bad| bad.replace(' ', " unknown_field ")));
@@ -60,34 +59,35 @@ async fn an_explicit_error_rejects_the_data_of_a_record_without_rows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn other_policies_warn_about_a_record_without_rows_until_it_is_skipped() {
+async fn other_policies_reject_a_record_without_rows_until_it_is_skipped() {
     let values = [PAID, r#"{"paid":null,"refunded":"hunter2"}"#, r#"{"paid":[],"note":"hunter2"}"#];
     let mut pipeline = pipeline_with(&values).await;
     let mapping = |options: &str| format!("{{ table = 'lines', {options} rows = 'value.paid' }}");
     let condition = r#"when."value.paid" = { exists = true }"#;
-    let warnings = [
-        "is null in a sampled record, so the whole record is dropped, with its data in refunded",
-        "is empty in a sampled record, so the whole record is dropped, with its data in note",
-        "See \"Records without rows\"",
-    ];
 
     for policy in ["", "unknown_fields = 'column:rest',", "unknown_fields = 'error', columns.rest = 'value',"]
     {
         let text = output(&mut pipeline, &mapping(policy), "check").await;
-        assert!(warnings.iter().all(|warning| text.contains(warning)), "{policy}: {text}");
+        assert!(
+            text.contains("2 of them bad") && text.contains("nothing reads \"refunded\""),
+            "{policy}: {text}"
+        );
         assert!(!text.contains("hunter2"), "{text}");
 
+        // An empty array meets the condition.
         let skipping = mapping(&format!("{policy} {condition},")) + ", { mode = 'skip' }";
         let text = output(&mut pipeline, &skipping, "check").await;
-        assert!(!text.contains("is dropped"), "{policy}: {text}");
+        assert!(
+            text.contains("1 of them bad") && text.contains("nothing reads \"note\""),
+            "{policy}: {text}"
+        );
     }
 
     let text = output(&mut pipeline, &mapping("unknown_fields = 'ignore',"), "check").await;
-    assert!(!text.contains("is dropped"), "{text}");
+    assert!(!text.contains("of them bad"), "{text}");
 
-    let log = output(&mut pipeline, &mapping(""), "run --until-end").await;
-    assert!(warnings[..2].iter().all(|warning| log.contains(warning)), "{log}");
-    assert_eq!(pipeline.schema.count("oncesink_dead_letters").await, 0);
+    output(&mut pipeline, &mapping(""), "run --until-end").await;
+    assert_eq!(pipeline.schema.texts(DEAD_LETTERS).await, ["1 unread_field refunded", "2 unread_field note"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -97,29 +97,17 @@ async fn a_column_for_the_whole_value_does_not_hide_a_record_that_lacks_its_rows
     let text =
         output(&mut pipeline, "{ table = 'lines', rows = 'value.paid', columns.rest = 'value' }", "check")
             .await;
-    assert!(text.contains("the whole record is dropped, with its data in name"), "{text}");
+    assert!(text.contains("is missing, so nothing reads \"name\""), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_record_that_replaces_its_rows_with_none_is_not_called_dropped() {
+async fn a_record_that_replaces_its_rows_with_none_has_unread_fields_too() {
     let mut pipeline = pipeline_with(&[r#"{"id":1,"lines":[],"note":"x"}"#]).await;
     let mapping = "{ table = 'lines', rows = 'value.lines', mode = 'replace', key = ['id'], key_from = 'value', \
                    delete = 'none' }";
 
     let text = output(&mut pipeline, mapping, "check").await;
-    assert!(text.contains("so the data in note is dropped"), "{text}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_single_record_without_rows_is_reported_by_a_running_sink() {
-    let mut pipeline = pipeline_with(&[]).await;
-    pipeline.sink_lines =
-        "table = { table = 'lines', rows = 'value.paid', unknown_fields = 'column:rest' }".into();
-    let process = pipeline.run();
-    process.wait_for_line(|line| line.text.contains("claimed"), TIMEOUT).await;
-
-    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(r#"{"paid":null,"refunded":1}"#)]).await;
-    process.wait_for_line(|line| line.text.contains("the whole record is dropped"), TIMEOUT).await;
+    assert!(text.contains("nothing reads \"note\""), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -129,13 +117,13 @@ async fn skip_is_not_advised_for_an_event_of_canal() {
     let mut pipeline = pipeline_with(&[event]).await;
 
     let text = output(&mut pipeline, "{ table = 'lines', rows = 'value.data' }", "check").await;
-    assert!(text.contains("the whole record is dropped") && !text.contains("\"skip\""), "{text}");
+    assert!(text.contains("that record writes nothing") && !text.contains("\"skip\""), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_siblings_of_a_nested_path_follow_the_policy() {
     const BAD: &str = "no column is mapped to \"cart.coupon\"";
-    const WARNING: &str = "the data in cart.coupon is dropped";
+    const UNREAD: &str = "nothing reads \"cart.coupon\"";
     let mut pipeline = pipeline_with(&[r#"{"id":1,"cart":{"lines":[{"n":1}],"coupon":null}}"#, CART]).await;
     let [error, ignore, column] =
         ["error", "ignore", "column:rest"].map(|word| format!("unknown_fields = '{word}'"));
@@ -145,8 +133,8 @@ async fn the_siblings_of_a_nested_path_follow_the_policy() {
         ("", &error, Some(BAD)),
         (&error, &ignore, Some(BAD)),
         (&error, "when.'value.cart'.exists = true", Some(BAD)),
-        ("", "", Some(WARNING)),
-        (&column, &column, Some(WARNING)),
+        ("", "", Some(UNREAD)),
+        (&column, &column, Some(UNREAD)),
         (&ignore, &error, None),
         ("", &ignore, None),
         (&format!("{error}, exclude = ['cart']"), &error, None),
@@ -154,7 +142,7 @@ async fn the_siblings_of_a_nested_path_follow_the_policy() {
         ("columns.rest = 'value'", &error, None),
     ] {
         let text = output(&mut pipeline, &parent_and_child(parent, child), "check").await;
-        let found = Vec::from_iter([BAD, WARNING].into_iter().filter(|message| text.contains(message)));
+        let found = Vec::from_iter([BAD, UNREAD].into_iter().filter(|message| text.contains(message)));
         assert_eq!(found, Vec::from_iter(expected), "{parent}; {child}: {text}");
     }
 }
@@ -166,8 +154,8 @@ async fn an_explicit_error_of_either_mapping_rejects_the_rest_of_an_object_that_
     let mut pipeline = pipeline_with(&[r#"{"id":1,"customer":{"id":5},"cart":{"lines":[]}}"#, value]).await;
 
     for (parent, child, expected) in [
-        ("", "", "the data in customer.name is dropped"),
-        ("unknown_fields = 'column:rest'", "", "the data in customer.name is dropped"),
+        ("", "", "nothing reads \"customer.name\""),
+        ("unknown_fields = 'column:rest'", "", "nothing reads \"customer.name\""),
         ("", ERROR, "no column is mapped to \"customer.name\""),
         (ERROR, "", "no column is mapped to \"customer.name\""),
     ] {
@@ -182,11 +170,11 @@ async fn an_explicit_error_of_either_mapping_rejects_the_rest_of_an_object_that_
 async fn a_record_whose_siblings_were_dropped_keeps_its_rows_and_can_be_verified() {
     let mut pipeline = pipeline_with(&[CART, r#"{"id":2,"cart":{"items":[{"n":2}]}}"#]).await;
 
-    let log = output(&mut pipeline, &parent_and_child("", ""), "run --until-end").await;
-    assert!(log.contains("the data in cart.coupon is dropped") && !log.contains("hunter2"), "{log}");
+    output(&mut pipeline, &parent_and_child("", "unknown_fields = 'ignore'"), "run --until-end").await;
     assert_eq!((pipeline.schema.count("orders").await, pipeline.schema.count("lines").await), (2, 1));
 
-    let strict = parent_and_child("unknown_fields = 'error'", "");
-    let text = output(&mut pipeline, &strict, "verify").await;
-    assert!(text.contains("2 records replayed"), "{text}");
+    for parent in ["", "unknown_fields = 'error'"] {
+        let text = output(&mut pipeline, &parent_and_child(parent, ""), "verify").await;
+        assert!(text.contains("2 records replayed"), "{parent}: {text}");
+    }
 }

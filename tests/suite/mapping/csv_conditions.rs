@@ -10,8 +10,8 @@ const CSV: &str = "format = 'csv', fields = ['id', 'Name', 'Left_On']";
 const PEOPLE: &str = "table = 'people', names = 'ignore-case', key_from = 'value', \
                       delete_when.'value.Left_On'.exists = true";
 
-/// Writes a person who has stayed and one who has left. Returns the IDs that are stored.
-async fn stored_ids<D: TestDatabase>(column_type: &str, other_mapping: Option<&str>) -> Vec<String> {
+/// Writes a person whose date is blank, and one who has left. Returns the stored IDs and the reasons of dead letters.
+async fn outcome<D: TestDatabase>(column_type: &str, other_mapping: Option<&str>) -> Vec<String> {
     let mut pipeline = TestPipeline::<D>::create("csv_conditions", 1).await;
     pipeline
         .schema
@@ -25,7 +25,7 @@ async fn stored_ids<D: TestDatabase>(column_type: &str, other_mapping: Option<&s
     pipeline.kafka.produce(&pipeline.topic, lines.map(|line| Record::to(0).value(line))).await;
 
     let other = other_mapping.map(|options| format!("{{ {CSV}, {options} }}")).unwrap_or_default();
-    pipeline.sink_lines = format!("table = [{{ {CSV}, {PEOPLE} }}, {other}]");
+    pipeline.sink_lines = format!("on_bad_record = 'dead-letter'\ntable = [{{ {CSV}, {PEOPLE} }}, {other}]");
     pipeline.run_until_end().await;
 
     let verified = pipeline.cli("verify").await;
@@ -35,7 +35,9 @@ async fn stored_ids<D: TestDatabase>(column_type: &str, other_mapping: Option<&s
         verified.out,
         verified.err
     );
-    pipeline.schema.texts("SELECT concat(id, '') FROM people").await
+
+    let ids = pipeline.schema.texts("SELECT concat(id, '') FROM people").await;
+    [ids, pipeline.schema.texts("SELECT reason FROM oncesink_dead_letters").await].concat()
 }
 
 async fn a_blank_value_is_absent_unless_some_mapping_stores_it_as_text<D: TestDatabase>() {
@@ -60,9 +62,10 @@ async fn a_blank_value_is_absent_unless_some_mapping_stores_it_as_text<D: TestDa
         // Only Postgres knows the type of a parameter.
         ("date", Some(INFERRED_STATEMENT), D::KIND == "postgres"),
     ] {
-        let expected = if is_absent { vec!["1"] } else { Vec::new() };
+        // A blank text may be a placeholder too, so it does not delete either.
+        let expected = if is_absent { ["1"] } else { ["ambiguous"] };
         assert_eq!(
-            stored_ids::<D>(column_type, other_mapping).await,
+            outcome::<D>(column_type, other_mapping).await,
             expected,
             "{column_type}, {other_mapping:?}"
         );

@@ -23,6 +23,15 @@ async fn run<P: TestDatabase>(pipeline: &TestPipeline<P>, option: &str, is_named
     }
 }
 
+/// Asserts that `check` and `run` fail, and advise this option.
+async fn assert_stops(pipeline: &TestPipeline<Sqlite>, option: &str) {
+    for command in ["check", "run --until-end"] {
+        let output = pipeline.cli(command).await;
+        let text = output.out + &output.err;
+        assert!(output.code != 0 && text.contains(&format!("set {option} = false")), "{command}: {text}");
+    }
+}
+
 async fn a_column_for_unknown_fields_does_not_hide_the_payload<P: TestDatabase>() {
     let mut pipeline = TestPipeline::<P>::create("envelope_merge", 1).await;
     let (json, options) = match P::KIND {
@@ -56,23 +65,27 @@ on_all!(
 );
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_archive_keeps_its_envelopes_until_an_option_says_otherwise() {
+async fn an_archive_needs_the_option_that_keeps_its_envelopes() {
     let mut pipeline = TestPipeline::<Sqlite>::create("envelope_archive", 1).await;
     let columns = "id INTEGER PRIMARY KEY, at TIMESTAMP DEFAULT CURRENT_TIMESTAMP, \
                    status TEXT DEFAULT 'new', note TEXT, doc JSON";
     pipeline.schema.execute(&format!("CREATE TABLE archive ({columns})")).await;
     let value = envelope(&json!({ "id": 70, "at": "2026-01-01T00:00:00Z", "status": "paid", "n": 5 }));
 
-    for (options, warns) in [
-        ("", true),
-        (", unwrap_value = false", false),
-        (", unwrap_value = false, flatten = '__', columns.note = { optional = true }", false),
-        (", unwrap_value = true", false),
+    let mapping =
+        |options: &str| format!("table = {{ table = 'archive', unknown_fields = 'column:doc'{options} }}");
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(value.clone())]).await;
+    pipeline.sink_lines = mapping("");
+    assert_stops(&pipeline, "unwrap_value").await;
+
+    for options in [
+        ", unwrap_value = false",
+        ", unwrap_value = false, flatten = '__', columns.note = { optional = true }",
+        ", unwrap_value = true",
     ] {
         pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(value.clone())]).await;
-        pipeline.sink_lines =
-            format!("table = {{ table = 'archive', unknown_fields = 'column:doc'{options} }}");
-        run(&pipeline, "unwrap_value", warns).await;
+        pipeline.sink_lines = mapping(options);
+        pipeline.run_until_end().await;
     }
 
     let rows =
@@ -132,7 +145,7 @@ async fn an_upsert_may_be_an_archive_unless_it_requires_a_field_of_the_payload()
         pipeline.kafka.produce(&pipeline.topic, [record]).await;
 
         pipeline.sink_lines = "table = { table = 'latest', mode = 'upsert', delete = 'none', key = ['k'], \
-                               columns.k = 'key', unknown_fields = 'column:doc' }"
+                               columns.k = 'key', unknown_fields = 'column:doc', columns.doc.optional = true }"
             .to_owned();
         run(&pipeline, "unwrap_value", warns).await;
 
@@ -159,17 +172,23 @@ async fn a_stored_key_keeps_its_envelope_once_the_named_option_is_set() {
     let mut pipeline = TestPipeline::<Sqlite>::create("envelope_key", 1).await;
     pipeline.schema.execute("CREATE TABLE o (id TEXT PRIMARY KEY, n INTEGER)").await;
 
-    for (n, options, warns, expected) in [
-        (1, "", true, vec![format!("{KEY} 1")]),
-        (2, ", unwrap_key = false, columns.n = { optional = true }", false, vec![format!("{KEY} 2")]),
-        (3, ", unwrap_key = true", false, vec![format!("{KEY} 2"), "A-1 3".to_owned()]),
+    let mapping = |options: &str| {
+        format!(
+            "table = {{ table = 'o', mode = 'upsert', delete = 'none', key = ['id'], columns.id = 'key'{options} }}"
+        )
+    };
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).key(KEY).value(r#"{"n":1}"#)]).await;
+    pipeline.sink_lines = mapping("");
+    assert_stops(&pipeline, "unwrap_key").await;
+
+    for (n, options, expected) in [
+        (2, ", unwrap_key = false, columns.n = { optional = true }", vec![format!("{KEY} 2")]),
+        (3, ", unwrap_key = true", vec![format!("{KEY} 2"), "A-1 3".to_owned()]),
     ] {
         let record = Record::to(0).key(KEY).value(envelope(&json!({ "n": n })));
         pipeline.kafka.produce(&pipeline.topic, [record]).await;
-        pipeline.sink_lines = format!(
-            "table = {{ table = 'o', mode = 'upsert', delete = 'none', key = ['id'], columns.id = 'key'{options} }}"
-        );
-        run(&pipeline, "unwrap_key", warns).await;
+        pipeline.sink_lines = mapping(options);
+        pipeline.run_until_end().await;
 
         assert_eq!(pipeline.schema.texts("SELECT id || ' ' || n FROM o ORDER BY n").await, expected);
     }

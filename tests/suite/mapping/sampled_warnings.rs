@@ -1,4 +1,4 @@
-//! `check` and the log warn about cleared columns, misleading conditions and unread fields.
+//! `check` and the log warn about cleared columns and misleading conditions, and find unread fields.
 
 use oncesink_test_support::kafka::Record;
 
@@ -34,7 +34,7 @@ async fn warns(pipeline: &mut TestPipeline<Sqlite>, mappings: &str, command: &st
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn members_of_a_oneof_that_clear_each_other_are_reported() {
+async fn objects_that_clear_each_other_are_reported() {
     const WARNING: &str = "the objects paid, sent take turns";
     let paid = r#"{"paid":{"n":1},"sent":null}"#;
     let sent = r#"{"paid":null,"sent":{"n":2}}"#;
@@ -126,7 +126,7 @@ async fn flattened_delete_that_a_filter_may_hide_is_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn exists_that_every_record_meets_without_data_is_reported() {
+async fn absence_that_every_record_meets_is_reported() {
     const WARNING: &str = "in every sampled record, so each of them meets exists";
     const VALUE: &str = r#"{"a":0,"b":7,"deleted":false,"rest":null}"#;
     let deleting = |test: &str| format!("{{ {UPSERT}, delete_when.{test} }}");
@@ -134,8 +134,6 @@ async fn exists_that_every_record_meets_without_data_is_reported() {
 
     let mut pipeline = pipeline_with(&[VALUE; 20]).await;
     for (test, is_reported) in [
-        ("'value.a'.exists = true", true),
-        ("'value.deleted'.exists = true", true),
         ("'value.misspelled'.exists = false", true),
         ("'value.b'.exists = true", false),
         ("'value.rest'.exists = false", false),
@@ -150,33 +148,15 @@ async fn exists_that_every_record_meets_without_data_is_reported() {
             .await
     );
 
-    for values in [vec![VALUE; 19], [vec![VALUE; 19], vec![r#"{"a":1}"#]].concat()] {
+    for values in [vec![VALUE; 19], [vec![VALUE; 19], vec![r#"{"gone":1}"#]].concat()] {
         let mut pipeline = pipeline_with(&values).await;
-        assert!(!warns(&mut pipeline, &deleting("'value.a'.exists = true"), "check", WARNING).await);
+        assert!(!warns(&mut pipeline, &deleting("'value.gone'.exists = false"), "check", WARNING).await);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn own_value_for_the_column_of_a_soft_delete_is_reported() {
-    const WARNING: &str = "only says whether the sink has applied a delete";
-    let mut pipeline = pipeline_with(&[r#"{"a":1,"deleted":true}"#]).await;
-    let mapping =
-        |options: &str| format!("{{ table = 't', mode = 'upsert', delete = 'soft:deleted', {options} }}");
-
-    for (options, is_reported) in [
-        ("unknown_fields = 'merge:rest'", true),
-        ("delete_when.'value.deleted' = false", false),
-        ("exclude = ['deleted']", false),
-        ("unknown_fields = 'ignore'", true),
-    ] {
-        assert_eq!(warns(&mut pipeline, &mapping(options), "check", WARNING).await, is_reported, "{options}");
-    }
-    assert!(warns(&mut pipeline, &mapping("unknown_fields = 'ignore'"), "run --until-end", WARNING).await);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn rest_of_a_partly_read_object_is_reported_or_rejected_until_it_is_excluded() {
-    const WARNING: &str = "the data in o.added is dropped";
+async fn rest_of_a_partly_read_object_is_rejected_until_it_is_excluded() {
+    const UNREAD: &str = "nothing reads \"o.added\"";
     const BAD: &str = "no column is mapped to \"o.added\"";
     let mut pipeline = pipeline_with(&[r#"{"id":1,"o":{"n":1,"added":2,"unset":null}}"#]).await;
 
@@ -187,19 +167,15 @@ async fn rest_of_a_partly_read_object_is_reported_or_rejected_until_it_is_exclud
         "{ table = 't', columns.a = 'value.o.n', OPTIONS }, { table = 'other', columns.n = 'value.o.n' }",
     ] {
         for (options, expected) in [
-            ("by_name = true", Some(WARNING)),
+            ("by_name = true", Some(UNREAD)),
             ("unknown_fields = 'error'", Some(BAD)),
             ("unknown_fields = 'error', exclude = ['o']", None),
         ] {
             let (_, text) = run(&mut pipeline, &mappings.replace("OPTIONS", options), "check").await;
-            let found = Vec::from_iter([WARNING, BAD].into_iter().filter(|message| text.contains(message)));
+            let found = Vec::from_iter([UNREAD, BAD].into_iter().filter(|message| text.contains(message)));
             assert_eq!(found, Vec::from_iter(expected), "{mappings} with {options}: {text}");
         }
     }
-
-    let collecting = "{ table = 't', when.'value.o.n' = 1, unknown_fields = 'column:rest' }";
-    assert!(warns(&mut pipeline, collecting, "run --until-end", WARNING).await);
-    assert_eq!(pipeline.schema.number("SELECT count(*) FROM t WHERE rest IS NULL").await, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -241,9 +217,9 @@ async fn exclude_also_covers_a_field_outside_the_rows() {
     for policy in ["by_name = true", "unknown_fields = 'error'"] {
         let mapping =
             |options: &str| format!("{{ table = 'other', rows = 'value.lines', {policy}{options} }}");
-        assert!(run(&mut pipeline, &mapping(""), "check").await.1.contains("value.note"), "{policy}");
+        assert!(run(&mut pipeline, &mapping(""), "check").await.1.contains("2 of them bad"), "{policy}");
         assert!(
-            !warns(&mut pipeline, &mapping(", exclude = ['note']"), "check", "value.note").await,
+            !warns(&mut pipeline, &mapping(", exclude = ['note']"), "check", "of them bad").await,
             "{policy}"
         );
     }
@@ -251,5 +227,5 @@ async fn exclude_also_covers_a_field_outside_the_rows() {
     let collecting =
         "{ table = 't', rows = 'value.lines', unknown_fields = 'column:rest', exclude = ['note'] }";
     assert_eq!(run(&mut pipeline, collecting, "run --until-end").await.0, 0);
-    assert_eq!(pipeline.schema.texts("SELECT rest FROM t").await, [r#"{"value.note":"x"}"#]);
+    assert_eq!(pipeline.schema.number("SELECT count(*) FROM t WHERE rest IS NULL").await, 1);
 }

@@ -135,7 +135,8 @@ async fn a_path_that_no_record_has_is_reported_by_check_and_by_run() {
             pipeline.topic
         ))
         .await;
-    pipeline.sink_lines = "table.columns.customer_name = \"value.customer.nmae\"\ntable.columns.customer_id = \"value.customer.id\"".to_owned();
+    pipeline.sink_lines = "table.columns.customer_name = \"value.customer.nmae\"\ntable.columns.customer_id = \"value.customer.id\"\n\
+                           table.unknown_fields = \"ignore\"".to_owned();
     let customer_record = |seq: i64| {
         let customer = "{\"customer\":{\"id\":1,\"name\":\"Zoe\"},";
         Record::to(0).value(row(0, seq).replacen('{', customer, 1))
@@ -218,7 +219,7 @@ async fn an_unpaired_surrogate_in_a_document_is_a_dead_letter_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_unmapped_nested_field_that_first_appears_at_run_time_is_reported() {
+async fn an_unmapped_nested_field_that_first_appears_at_run_time_stops_its_partition() {
     let mut pipeline = TestPipeline::new("late_part", 1).await;
     pipeline.sink_lines = "table.columns.note = \"value.customer.name\"".to_owned();
     let process = pipeline.run();
@@ -226,7 +227,7 @@ async fn an_unmapped_nested_field_that_first_appears_at_run_time_is_reported() {
 
     let record = Record::to(0).value(r#"{"seq":1,"customer":{"name":"Zoe","late":1}}"#);
     pipeline.kafka.produce(&pipeline.topic, [record]).await;
-    wait_for_log(&process, &["WARN", "no column is mapped to customer.late"]).await;
+    wait_for_log(&process, &["unread_field", "value.customer.late"]).await;
     stop(process).await;
 }
 

@@ -47,9 +47,8 @@ async fn a_placeholder_as_the_expiry_deletes_no_key() {
         );
     }
 
-    let counted = Fixture::new(
-        "[{ command = 'set', key = 'k', expire_at = { from = 'value.until', as = 'epoch-seconds' } }]",
-    );
+    let counted =
+        Fixture::new("[{ command = 'set', key = 'k', expire_at = 'value.until', times = 'epoch-s' }]");
     for until in ["0", "-1"] {
         assert_eq!(counted.bad(&[format!(r#"{{"until":{until}}}"#)]).await, [(0, "ambiguous")], "{until}");
     }

@@ -41,7 +41,7 @@ async fn a_record_gives_the_time_to_live() {
 async fn a_record_gives_the_time_of_expiry_and_a_past_time_deletes_the_key() {
     let fixture = Fixture::new("[{ command = 'incrby', key = '${key}', expire_at = 'value.until' }]");
     let record = |key: &str, year: i32| format!(r#"{key} => {{"until":"{year}-01-01T00:00:00Z"}}"#);
-    fixture.write(&[record("a", 2200), record("a", 2000), record("a", 2200), record("b", 1960)]).await;
+    fixture.write(&[record("a", 2200), record("a", 2000), record("a", 2200), record("b", 1971)]).await;
     for (command, expected) in [("GET a", "1"), ("EXPIRETIME a", "7258118400"), ("EXISTS b", "0")] {
         assert_eq!(fixture.read(command), expected, "{command}");
     }

@@ -450,10 +450,10 @@ mod diagnostics {
         let value = r#"{"id":1,"customer":{"id":7,"name":"Zoe"}}"#;
         let bad = one(&keys(r#","unknown_fields":"error""#), None, value);
         assert_eq!((bad.reason, bad.column.as_deref()), (Reason::UnknownField, Some("customer.name")));
-        for words in ["", r#","unknown_fields":"ignore""#] {
-            let planned = changes_of(&keys(words), &[(None, Some(value))]).unwrap();
-            assert_eq!(rows_of(&planned), [["1", "7"]], "{words}");
-        }
+        assert_eq!(one(&keys(""), None, value).reason, Reason::UnreadField);
+
+        let planned = changes_of(&keys(r#","unknown_fields":"ignore""#), &[(None, Some(value))]).unwrap();
+        assert_eq!(rows_of(&planned), [["1", "7"]]);
     }
 
     #[test]
@@ -540,12 +540,12 @@ mod diagnostics {
     }
 
     #[test]
-    fn what_goes_nowhere_is_told_where_the_file_does_not_speak_of_it() {
-        let records = [(None, r#"{"id":1,"customer":{"id":1,"name":"Zoe","address":{"city":"Ulm"}}}"#)];
+    fn the_unread_rest_of_an_object_in_the_key_is_reported_by_default() {
+        let records = [(Some(r#"{"tenant":{"id":1,"name":"Zoe"}}"#), r#"{"id":1}"#)];
         let left_out = |words: &str| {
-            account(&format!(r#"{{"columns":{{"a":"value.customer.id"}}{words}}}"#), &records).left_out
+            account(&format!(r#"{{"columns":{{"a":"key.tenant.id"}}{words}}}"#), &records).left_out
         };
-        assert_eq!(left_out(""), ["customer.name", "customer.address"]);
+        assert_eq!(left_out(""), ["key.tenant.name"]);
         assert_eq!(left_out(r#","unknown_fields":"ignore""#), Vec::<String>::new());
     }
 }

@@ -10,6 +10,9 @@ use super::naming::FieldNaming;
 /// The fields of a change event of Debezium. Any other field of such a value belongs to a flattened row.
 const EVENT_FIELDS: [&str; 8] = ["before", "after", "source", "op", "transaction", "ts_ms", "ts_us", "ts_ns"];
 
+/// The entry that stands for every field of the value outside `rows`.
+const AROUND_ROWS: &str = "value.*";
+
 /// Where a path begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Root {
@@ -44,6 +47,8 @@ struct ExcludedField {
     path: Vec<String>,
     /// Whether the entry begins with `value.` or `row.`.
     has_root: bool,
+    /// Whether the entry means all fields except the one at this path.
+    is_inverted: bool,
 }
 
 /// The fields that one table mapping excludes.
@@ -72,6 +77,18 @@ impl Exclusions {
         let mut exclusions = Self { naming, separator, ..Self::default() };
 
         for entry in &entries {
+            if entry == AROUND_ROWS && !rows.is_empty() && !is_debezium {
+                let (entry, path) = (entry.clone(), exclusions.comparable(&rows));
+                exclusions.fields.push(ExcludedField {
+                    entry,
+                    root: Root::Value,
+                    path,
+                    has_root: true,
+                    is_inverted: true,
+                });
+                continue;
+            }
+
             exclusions.add(entry, Root::Row, std::slice::from_ref(entry), false);
             exclusions.add(entry, Root::Value, std::slice::from_ref(entry), false);
 
@@ -112,6 +129,7 @@ impl Exclusions {
             root,
             path: self.comparable(path),
             has_root,
+            is_inverted: false,
         });
     }
 
@@ -152,6 +170,10 @@ impl Exclusions {
         let relation = |field: &ExcludedField| match (root, field.root) {
             (Root::Row, Root::Row) => self.compare_in_row(&path, &field.path),
             (Root::Row, Root::Value) => Exclusion::default(),
+            (Root::Value, Root::Value) if field.is_inverted => {
+                let is_excluded = path.iter().zip(&field.path).any(|(name, kept)| name != kept);
+                Exclusion { is_excluded, is_above: !is_excluded && path.len() < field.path.len() }
+            }
             (Root::Value, Root::Value) => compare(&path, &field.path),
             (Root::Value, Root::Row) => {
                 let below = |rows: &Vec<String>| match path.split_at_checked(rows.len()) {

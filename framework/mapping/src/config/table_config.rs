@@ -246,7 +246,7 @@ mod tests {
     #[test]
     fn words_are_read() {
         let config = table(
-            r#"{"table":"a.b","mode":"upsert","unknown_fields":"column:extra","delete":"tombstone","zone":"UTC","key":["a","b"],"key_from":"value"}"#,
+            r#"{"table":"a.b","mode":"upsert","unknown_fields":"column:extra","columns":{"extra":{"optional":false}},"delete":"tombstone","zone":"UTC","key":["a","b"],"key_from":"value"}"#,
         )
         .unwrap();
         assert_eq!(config.mode, Mode::Upsert);

@@ -13,7 +13,7 @@ use crate::dialect::SqlDialect;
 
 /// The fix for a table that is too wide.
 pub const FEWER_COLUMNS: &str = "create the table yourself with fewer columns and a JSON column for the other \
-    fields, and set unknown_fields = \"column:<json column>\"";
+    fields, and set unknown_fields = \"merge:<json column>\"";
 
 /// Returns why the database would refuse these columns, and the fix. `table` is the name of a new table, and
 /// `existing` has the columns of a table that is extended.

@@ -133,9 +133,9 @@ impl RowFlattener {
             let projection =
                 self.projections.iter().find(|(other, _)| *other == name).map(|(_, parts)| parts);
             let rest = match rest {
-                UnmappedFieldPart::Whole(raw) => {
-                    row.within(&name, |row| row.open(&name, field_node(schema, &name, raw), projection))?
-                }
+                UnmappedFieldPart::Whole(raw) => row.within(name.clone(), |row| {
+                    row.open(&name, field_node(schema, &name, raw), projection)
+                })?,
                 rest => Some(rest),
             };
             row.fields.unmapped.extend(rest.map(|rest| (name, rest)));
@@ -178,12 +178,12 @@ struct FlatteningPass<'s, 'b> {
 impl<'b> FlatteningPass<'_, 'b> {
     /// Visits a field, and adds its name to the path of a clash that is found in it.
     #[inline]
-    fn within<R>(&mut self, name: &Cow<'b, str>, visit: impl FnOnce(&mut Self) -> R) -> R {
+    fn within<R>(&mut self, name: Cow<'b, str>, visit: impl FnOnce(&mut Self) -> R) -> R {
         let had_clash = self.clash.is_some();
         let result = visit(self);
 
         if let Some(clash) = self.clash.as_mut().filter(|_| !had_clash) {
-            clash.path.insert(0, name.clone());
+            clash.path.insert(0, name);
         }
         result
     }
@@ -223,7 +223,7 @@ impl<'b> FlatteningPass<'_, 'b> {
             };
             let joined = [name, &flattener.separator, &inner].concat();
             let field = field_node(node.schema, &inner, raw);
-            let rest = self.within(&inner, |row| row.place(&joined, field, projection))?;
+            let rest = self.within(inner.clone(), |row| row.place(&joined, field, projection))?;
             unmapped.extend(rest.map(|rest| (inner, rest)));
         }
         Ok((!unmapped.is_empty()).then_some(UnmappedFieldPart::Fields(unmapped)))

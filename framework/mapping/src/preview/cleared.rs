@@ -1,6 +1,6 @@
 //! Warns about columns that become NULL although no record has a null for them, where that may be unintended.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink_engine::Record;
 use oncesink_engine::internal::names;
@@ -8,15 +8,18 @@ use oncesink_engine::internal::names;
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
 use crate::map::messages::NamedWarning;
+use crate::map::row::RowBuilder;
 use crate::map::row::nulls::NullCause;
+use crate::map::source::ColumnSource;
 use crate::route::records::RecordReader;
-use crate::route::step::RowAction;
+use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
 /// Returns whether the mappings of a topic can erase a stored value in this way.
 pub(super) fn needs_sample<T: Table>(topic: &TopicRoutes<T>) -> bool {
-    topic.mappings().any(|mapping| mapping.mode.folds() && !mapping.covered_by_optional.is_empty())
+    topic.mappings().flat_map(|mapping| &mapping.null_groups).nth(1).is_some()
+        || topic.mappings().any(|mapping| mapping.mode.folds() && !mapping.covered_by_optional.is_empty())
 }
 
 pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<NamedWarning> {
@@ -28,23 +31,30 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
     let mut reader = RecordReader::new(topic, &arena);
     // For each optional mapping, the covered columns for which no row has had a field.
     let mut omitted = BTreeMap::<usize, Vec<usize>>::new();
-    for record in records {
+    let mut tables = BTreeMap::<String, ObjectSample>::new();
+    for (nth, record) in records.iter().enumerate() {
         // Errors are ignored here, because a bad record is reported when it is written.
         let _ = reader.read(record, |step, row| {
             let mapping = step.mapping;
-            if step.action == RowAction::Write && mapping.mode.folds() && mapping.section.optional {
+            if step.action != RowAction::Write || !mapping.mode.folds() {
+                return Ok(());
+            }
+
+            if mapping.section.optional {
                 let columns =
                     omitted.entry(step.section).or_insert_with(|| mapping.covered_by_optional.clone());
                 columns.retain(|column| row.implied_nulls.contains(&(*column, NullCause::Optional)));
+            } else {
+                tables.entry(mapping.table.display()).or_default().add(nth, step, row);
             }
             Ok(())
         });
     }
 
-    omitted
+    let omitted = omitted
         .into_iter()
-        .filter_map(|(section, columns)| always_omitted(topic.sections[section].mapping()?, &columns))
-        .collect()
+        .filter_map(|(section, columns)| always_omitted(topic.sections[section].mapping()?, &columns));
+    omitted.chain(tables.iter().filter_map(|(table, sample)| sample.alternatives(table))).collect()
 }
 
 /// Returns the warning for covered columns that no row fills. Another program may write them.
@@ -58,4 +68,57 @@ fn always_omitted<T: Table>(mapping: &Mapping<T>, columns: &[usize]) -> Option<N
         names::list(columns.iter().map(|column| mapping.table.columns()[*column].name.as_str()))
     );
     Some(NamedWarning { name: format!("optional columns of {table}"), text })
+}
+
+/// The objects on the field paths of one table's columns.
+#[derive(Default)]
+struct ObjectSample {
+    /// The objects whose null has cleared a column.
+    clearing: BTreeSet<String>,
+    /// For each object, the indices of the records in which it is set.
+    set_in: BTreeMap<String, BTreeSet<usize>>,
+}
+
+impl ObjectSample {
+    fn add<'b, T: Table>(&mut self, record: usize, step: &RowStep<'_, 'b, T>, row: &RowBuilder<'b>) {
+        let mapping = step.mapping;
+        for column in mapping.null_groups.iter().cloned().flatten() {
+            let is_cleared = row.implied_nulls.contains(&(column, NullCause::NullObject));
+            for source in mapping.sources[column].iter().flat_map(ColumnSource::each) {
+                for (depth, object) in row.objects_on_path(step, source).enumerate() {
+                    let name = object_name(mapping, source, depth);
+                    if !object.value.is_null() {
+                        self.set_in.entry(name).or_default().insert(record);
+                    } else if is_cleared {
+                        self.clearing.insert(name);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Returns the warning for objects that exclude each other, as the branches of a union do.
+    fn alternatives(&self, table: &str) -> Option<NamedWarning> {
+        let objects = || self.set_in.iter().filter(|(name, _)| self.clearing.contains(*name));
+        let alternatives = objects().filter(|(_, one)| objects().any(|(_, other)| one.is_disjoint(other)));
+        let alternatives = Vec::from_iter(alternatives.map(|(name, _)| name.as_str()));
+        alternatives.first()?;
+
+        let text = format!(
+            "{table}: the objects {} take turns in the sampled records, and each record clears the columns of \
+             those that are null. See \"Null objects\" in docs/guides/json.md",
+            names::list(alternatives.into_iter())
+        );
+        Some(NamedWarning { name: format!("alternative objects of {table}"), text })
+    }
+}
+
+/// Returns the path of the object at this depth on a source's path.
+fn object_name<T>(mapping: &Mapping<T>, source: &ColumnSource, depth: usize) -> String {
+    match source {
+        ColumnSource::Below(slot, path) => [&mapping.slots[*slot..=*slot], &path[..depth]].concat().join("."),
+        ColumnSource::Value(path) => format!("value.{}", path[..=depth].join(".")),
+        ColumnSource::Key(path) => format!("key.{}", path[..=depth].join(".")),
+        _ => String::new(),
+    }
 }

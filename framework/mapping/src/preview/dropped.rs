@@ -1,5 +1,5 @@
-//! Warns about a change event that has no rows, such as a delete or a logged statement. It has only metadata,
-//! which never makes a record bad.
+//! Warns about a value whose rows are null, if its other fields never make a record bad. That holds for the
+//! metadata of a change event, such as a logged statement, and for any field in Redis.
 
 use oncesink_engine::internal::path::Path;
 
@@ -10,12 +10,20 @@ use crate::map::messages::NamedWarning;
 use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
 
-/// Returns the warning if the step belongs to such an event. One record is enough to prove it.
+/// Returns the warning if the step belongs to such a value. One record is enough to prove it.
 pub(super) fn warning<T: Table>(step: &RowStep<'_, '_, T>) -> Option<NamedWarning> {
     let (input, mapping) = (step.input, step.mapping);
     let is_ignored = mapping.unknown == UnknownFieldPolicy::Ignore && !mapping.is_selection();
     let value = input.value.filter(|_| step.action == RowAction::Nothing && !is_ignored)?;
-    if input.has_rows() || !mapping.has_null_rows(value) || !is_change_event(value.object().ok()?) {
+    if input.has_rows() || !mapping.has_null_rows(value) {
+        return None;
+    }
+
+    let (object, rows) = (value.object().ok()?, mapping.section.rows.clone()?);
+    let has_other_data =
+        object.fields().any(|(name, field)| rows[..1] != [&**name] && !field.value.is_null());
+    let is_undecided = mapping.is_selection() && mapping.section.null_rows.is_none() && !mapping.overwrites;
+    if !(is_change_event(object) || (is_undecided && has_other_data)) {
         return None;
     }
 
@@ -23,12 +31,12 @@ pub(super) fn warning<T: Table>(step: &RowStep<'_, '_, T>) -> Option<NamedWarnin
         Some("Canal") => "Such an event of Canal can hide a change. See docs/guides/other-change-events.md",
         _ => "See \"Records without rows\" in docs/guides/filtering-and-routing.md",
     };
-    let path = toml_string(&Path::Value(mapping.section.rows.clone()?).to_string());
+    let path = toml_string(&Path::Value(rows).to_string());
     let table = mapping.table.display();
     Some(NamedWarning {
         name: format!("null {path} of {table}"),
         text: format!(
-            "{table}: rows = {path} is null in a sampled change event, so it writes no row. {manual}"
+            "{table}: rows = {path} is null in a sampled record, so that record writes nothing. {manual}"
         ),
     })
 }

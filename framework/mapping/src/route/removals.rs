@@ -96,7 +96,7 @@ impl<T: Table> RoutedValue<'_, '_, T> {
 
         let message = format!(
             "{option}: {place} is {kind}, which meets exists = true but may stand for no value. Test the value \
-             instead, such as with greater_than = 0 or with matches. To accept any value, write matches = ''. See \
+             instead, such as with greater_than = 0 or with matches. To accept any string, number or boolean, write matches = ''. See \
              \"Placeholders\" in docs/guides/filtering-and-routing.md"
         );
         self.doubt.note(|| self.record.bad_record(Reason::Ambiguous, message));

@@ -39,13 +39,21 @@ fn layouts() -> [(&'static str, Value, String); 11] {
     let joined = json!({"note": {"from": ["value.note", "offset", "value.amount"], "join": ":"}});
     [
         ("ignored", json!({"unknown_fields": "ignore"}), "ROW".into()),
-        ("kept", json!({"unknown_fields": "column:rest", "names": "ignore-case"}), "ROW".into()),
+        (
+            "kept",
+            json!({"unknown_fields": "column:rest", "columns": {"rest": {"optional": false}}, "names": "ignore-case"}),
+            "ROW".into(),
+        ),
         ("nested", json!({"columns": nested}), "ROW".into()),
         ("joined", json!({"columns": joined, "unknown_fields": "ignore"}), "ROW".into()),
         ("flatten", json!({"flatten": "_", "names": "snake-case"}), "ROW".into()),
         ("when", json!({"flatten": "_", "when": {"value.version": [1, 2, 3, 1.5]}}), "ROW".into()),
         ("rows", json!({"flatten": "_", "rows": "value.items"}), r#"{"items":[ROW, ROW]}"#.into()),
-        ("several", json!({"unknown_fields": "column:rest"}), "[ROW,ROW]".into()),
+        (
+            "several",
+            json!({"unknown_fields": "column:rest", "columns": {"rest": {"optional": false}}}),
+            "[ROW,ROW]".into(),
+        ),
         ("envelope", json!({"flatten": "_"}), format!(r#"{{"schema":{SCHEMA},"payload":ROW}}"#)),
         ("debezium", json!({"format": "debezium", "unknown_fields": "column:rest"}), event.into()),
         ("flattened", json!({"format": "debezium", "unknown_fields": "ignore"}), "ROW".into()),

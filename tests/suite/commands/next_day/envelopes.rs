@@ -43,20 +43,6 @@ async fn the_recipe_that_init_names_runs_without_a_warning_about_the_envelope() 
 }
 
 #[tokio::test]
-async fn a_failing_check_names_the_bad_record_before_the_dropped_fields() {
-    let pipeline = with_recipe("Maxwell", MAXWELL).await;
-    pipeline.folder.assert_output(RUN, 0, "").await;
-    pipeline
-        .produce(&[r#"{"database":"shop","table":"boats","type":"insert","own":1,"data":{"id":"x"}}"#])
-        .await;
-
-    let output = pipeline.folder.assert_output("oncesink check", 3, "no column is mapped to value.own").await;
-
-    let (_, finding) = output.split_once(" FIX ").unwrap();
-    assert!(finding.trim_start().starts_with("1 record sampled, 1 of them bad"), "{output}");
-}
-
-#[tokio::test]
 async fn binary_records_get_no_advice_about_csv() {
     for (value, advice) in [
         ("\x03\0sixteen bytes id{\"a\":1,\"b\":2}", "--registry https://glue.REGION.amazonaws.com"),

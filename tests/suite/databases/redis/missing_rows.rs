@@ -1,4 +1,4 @@
-//! An operation warns about the records that lack its rows.
+//! A record that lacks the rows of an operation is bad, and one whose rows are null causes a warning.
 
 use oncesink_test_support::kafka::Record;
 
@@ -16,19 +16,17 @@ async fn records_without_rows_are_reported_until_they_are_skipped() {
     pipeline.kafka.produce(&pipeline.topic, values.map(|value| Record::to(0).value(value))).await;
 
     pipeline.operation = "key = 'views:${row.page}'\nrows = 'value.visits'";
-    let warnings = [
-        "is missing in a sampled record, so the whole record is dropped, with its data in calls",
-        "is null in a sampled record, so the whole record is dropped, with its data in clicks",
-        "See \"Records without rows\"",
+    let findings = [
+        "is missing, so nothing reads \"calls\"",
+        "is null in a sampled record, so that record writes nothing",
     ];
-    let text = pipeline.expect("check", true, &warnings).await;
-    assert!(!text.contains("is empty in"), "{text}");
+    pipeline.expect("check", true, &findings).await;
 
-    pipeline.expect("run --until-end", true, &warnings[..2]).await;
+    pipeline.expect("run --until-end", false, &["unread_field"]).await;
     assert_eq!(pipeline.views("home"), 1);
 
     pipeline.operation = "key = 'views:${row.page}'\nrows = 'value.visits'\n\
                           when.\"value.visits\" = { exists = true }\n[[sinks.views.operations]]\ncommand = 'skip'";
     let text = pipeline.expect("check", true, &[]).await;
-    assert!(!text.contains("is dropped"), "{text}");
+    assert!(!findings.iter().any(|finding| text.contains(finding)), "{text}");
 }

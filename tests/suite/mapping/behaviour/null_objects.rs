@@ -10,11 +10,13 @@ cases!(
     null_object_is_no_key_and_no_version,
     expression_gets_a_null_object_only_with_all_its_parameters,
     null_object_clears_only_inside_the_row_of_a_change_event,
-    null_object_above_rows_changes_no_row,
+    delete_when_decides_about_a_null_above_the_rows,
     insert_takes_the_default_for_a_null_object,
 );
 
 const UPSERT: &str = r#""mode":"upsert","delete":"none""#;
+/// The entry of a `NOT NULL` column that keeps its value for a null object.
+const KEEPS: &str = r#"{"from":"value.o.n","optional":false}"#;
 
 fn null_object_clears_its_columns_and_a_missing_one_keeps_them() -> Case {
     const FULL: &str = r#"{"address":{"city":"Ulm","geo":{"lat":48}}}"#;
@@ -57,8 +59,9 @@ fn null_object_leaves_not_null_columns_and_totals_alone() -> Case {
         "CREATE TABLE t (id integer PRIMARY KEY, kept integer NOT NULL, filled integer NOT NULL DEFAULT 7,
                          computed integer NOT NULL DEFAULT 8, total integer, cleared integer, touched integer)",
         &format!(
-            r#"{UPSERT},"columns":{{"kept":"value.o.n","filled":"value.o.n","cleared":"value.o.n",
-               "computed":{{"sql":":computed + 1","from":"value.o.n"}},"total":{{"from":"value.o.n","add":true}}}}"#
+            r#"{UPSERT},"columns":{{"kept":{KEEPS},"filled":{KEEPS},"cleared":"value.o.n",
+               "computed":{{"sql":":computed + 1","from":"value.o.n","optional":false}},
+               "total":{{"from":"value.o.n","add":true}}}}"#
         ),
     )
     .then_on(
@@ -76,7 +79,7 @@ fn null_object_leaves_not_null_domains_and_partitions_alone() -> Case {
         "CREATE DOMAIN present AS integer NOT NULL; CREATE DOMAIN amount AS present;
          CREATE TABLE t (id integer PRIMARY KEY, a amount DEFAULT 0, b integer DEFAULT 0) PARTITION BY RANGE (id);
          CREATE TABLE part PARTITION OF t (b NOT NULL) DEFAULT",
-        &format!(r#"{UPSERT},"columns":{{"a":"value.o.n","b":"value.o.n"}}"#),
+        &format!(r#"{UPSERT},"columns":{{"a":{KEEPS},"b":{KEEPS}}}"#),
     )
     .records([kv("1", r#"{"o":{"n":3}}"#), kv("1", r#"{"o":null}"#)])
     .rows("SELECT a, b FROM t", ["3|3"])
@@ -131,27 +134,16 @@ fn null_object_clears_only_inside_the_row_of_a_change_event() -> Case {
         .rows("SELECT city, old_price FROM flat", ["null|5"])
 }
 
-fn null_object_above_rows_changes_no_row() -> Case {
-    let ddl = |table: &str| {
-        format!(
-            "CREATE TABLE {table} (id integer PRIMARY KEY, n integer); INSERT INTO {table} VALUES (1, 1);"
-        )
-    };
-    let lines = r#""rows":"value.cart.lines","mode":"replace","key":["id"],"delete":"none""#;
-    let address = r#""rows":"value.cart","key":["id"],"delete":"none""#;
-
-    Case::new(&["kept", "deleted", "upserted", "replaced"].map(ddl).concat(), "")
-        .tables(&format!(
-            r#""kept":{{{lines}}},"deleted":{{{lines},"delete_when":{{"value.cart":{{"exists":false}}}}}},
-               "upserted":{{{address},"mode":"upsert"}},"replaced":{{{address},"mode":"replace"}}"#
-        ))
-        .records(
-            ["kept", "deleted", "upserted", "replaced"].map(|topic| kv("1", r#"{"cart":null}"#).at(topic, 0)),
-        )
-        .rows("SELECT n FROM kept", ["1"])
-        .rows("SELECT n FROM deleted", [])
-        .rows("SELECT n FROM upserted", ["1"])
-        .rows("SELECT n FROM replaced", [])
+fn delete_when_decides_about_a_null_above_the_rows() -> Case {
+    Case::variants(
+        "CREATE TABLE t (id integer PRIMARY KEY, n integer); INSERT INTO t VALUES (1, 1)",
+        &[(
+            "t",
+            "{ rows = 'value.cart.lines', mode = 'replace', key = ['id'], delete_when.'value.cart'.exists = false }",
+        )],
+        &[kv("1", r#"{"cart":null}"#)],
+    )
+    .rows("SELECT n FROM t", [])
 }
 
 fn insert_takes_the_default_for_a_null_object() -> Case {

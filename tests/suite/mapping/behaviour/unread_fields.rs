@@ -108,6 +108,7 @@ fn field_beside_or_instead_of_the_rows_needs_a_decision() -> Case {
         &[
             ("unsaid", "{ rows = 'value.lines' }"),
             ("advised", "{ rows = 'value.lines', exclude = ['value.total', 'value.refunded'] }"),
+            ("around", "{ rows = 'value.lines', exclude = ['value.*'] }"),
             ("lax", "{ rows = 'value.lines', unknown_fields = 'ignore' }"),
         ],
         &[v(r#"{"total":9,"lines":[{"n":1}]}"#), v(r#"{"lines":null,"refunded":{"cents":5}}"#)],
@@ -118,6 +119,7 @@ fn field_beside_or_instead_of_the_rows_needs_a_decision() -> Case {
     ])
     .advice([r#"exclude = ["value.total"]"#, r#"exclude = ["value.refunded"]"#])
     .rows("SELECT n FROM advised", ["1"])
+    .rows("SELECT n FROM around", ["1"])
     .rows("SELECT n FROM lax", ["1"])
 }
 

@@ -226,7 +226,19 @@ impl Trial {
         let Self { condition, role, table, .. } = self;
         let mut results = items.iter().zip(self.selected(producer, batch));
 
-        let (item, found) = results.find(|(item, found)| *found != Ok(selects(item)))?;
+        // `false` and 1970-01-01 may be placeholders, so their mere presence must not delete or skip.
+        let is_placeholder = |item: &Item| {
+            (condition.contains("'value.gone'.exists = true") && item.gone == Some(false))
+                || (condition.contains("'value.due'.exists = true") && item.due == Some(0))
+        };
+        let is_right = |item: &Item, found: &Result<bool, String>| match role {
+            Role::Skip | Role::DeleteWhen if selects(item) && is_placeholder(item) => {
+                found.as_ref().is_err_and(|bad| bad.contains("Ambiguous"))
+            }
+            _ => *found == Ok(selects(item)),
+        };
+
+        let (item, found) = results.find(|(item, found)| !is_right(item, found))?;
         Some(format!("{role:?} {condition}, table {table}, {producer:?}: {found:?} for {item:?}"))
     }
 }

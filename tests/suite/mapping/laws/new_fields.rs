@@ -1,4 +1,4 @@
-//! A new field anywhere in a record is stored, rejected or warned about. That still holds after an edit that
+//! A new field anywhere in a record is stored or rejected. That still holds after an edit that
 //! changes no row: a condition that is always true, a skip that never matches, or a mapping for another table.
 //!
 //! [`EXCEPTIONS`] and the tests after it have the cases in which a new field is dropped in silence.
@@ -50,8 +50,7 @@ const LAYOUTS: [Layout; 5] = [
     },
 ];
 
-const ERROR: &str = ", unknown_fields = 'error'";
-const POLICIES: [&str; 3] = ["", ERROR, ", unknown_fields = 'column:rest'"];
+const POLICIES: [&str; 3] = ["", ", unknown_fields = 'error'", ", unknown_fields = 'column:rest'"];
 
 /// A change of the configuration that leaves the rows of the original mappings as they are.
 #[derive(Debug)]
@@ -124,9 +123,7 @@ impl Layout {
 enum Fate {
     Stored,
     Rejected,
-    WarnedAbout,
-    /// The record is accepted, and nothing mentions the new field.
-    Unnoticed,
+    Dropped,
 }
 
 fn fate(mappings: &str, format: Format, record: Datum) -> Fate {
@@ -139,13 +136,12 @@ fn fate(mappings: &str, format: Format, record: Datum) -> Fate {
     let run = connector.trial(&options, &tables, TOPIC, &Vec::from_iter(batch.records())).expect(mappings);
 
     match &run.effects[0] {
-        Err(SinkError::Bad(bad)) if bad[0].code() == "unknown_field" => Fate::Rejected,
+        Err(SinkError::Bad(bad)) if ["unknown_field", "unread_field"].contains(&bad[0].code()) => {
+            Fate::Rejected
+        }
         Err(other) => panic!("{mappings}: {other:?}"),
         Ok(effects) if format!("{effects:?}").contains(NEW_VALUE) => Fate::Stored,
-        Ok(_) if run.account.remarks().iter().any(|(_, warning)| warning.contains(NEW_NAME)) => {
-            Fate::WarnedAbout
-        }
-        Ok(_) => Fate::Unnoticed,
+        Ok(_) => Fate::Dropped,
     }
 }
 
@@ -155,8 +151,8 @@ fn with_new_field(record: &Datum, path: &[String], value: &Datum) -> Datum {
     record
 }
 
-/// Adds a field to each object of each layout, after each edit, and checks that it has one of these fates.
-fn assert_fates(policy: &str, accepted: &[Fate]) {
+/// Adds a field to each object of each layout, after each edit, and checks that it is not dropped.
+fn assert_nothing_is_dropped(policy: &str) {
     let text = Datum::Text(NEW_VALUE.to_owned());
     let values = [Datum::record([("inner", text.clone())]), Datum::List(vec![text.clone()]), text];
     let formats = [Format::Json, Format::Json, Format::Json, Format::Connect, Format::Avro, Format::Protobuf];
@@ -168,18 +164,14 @@ fn assert_fates(policy: &str, accepted: &[Fate]) {
         for edit in edits() {
             // The law would hold trivially if the record were bad without the new field.
             let mappings = layout.edited(policy, &edit);
-            assert_eq!(fate(&mappings, Format::Json, original.clone()), Fate::Unnoticed, "{mappings}");
+            assert_eq!(fate(&mappings, Format::Json, original.clone()), Fate::Dropped, "{mappings}");
 
             for path in original.record_paths() {
                 let format = random.choose(&formats);
                 let record = with_new_field(&original, &path, &values[random.index(values.len())]);
 
-                let fate = fate(&mappings, format, record);
-                if !accepted.contains(&fate) {
-                    losses.push(format!(
-                        "{fate:?} in value.{}, {format:?}, {edit:?}: {mappings}",
-                        path.join(".")
-                    ));
+                if fate(&mappings, format, record) == Fate::Dropped {
+                    losses.push(format!("in value.{}, {format:?}, {edit:?}: {mappings}", path.join(".")));
                 }
             }
         }
@@ -188,15 +180,8 @@ fn assert_fates(policy: &str, accepted: &[Fate]) {
 }
 
 #[test]
-fn a_new_field_is_noticed_after_every_neutral_edit() {
-    for policy in POLICIES {
-        assert_fates(policy, &[Fate::Stored, Fate::Rejected, Fate::WarnedAbout]);
-    }
-}
-
-#[test]
-fn an_explicit_error_rejects_a_new_field_after_every_neutral_edit() {
-    assert_fates(ERROR, &[Fate::Stored, Fate::Rejected]);
+fn a_new_field_is_stored_or_rejected_after_every_neutral_edit() {
+    POLICIES.into_iter().for_each(assert_nothing_is_dropped);
 }
 
 /// Mappings that drop a new field of the object `customer` in silence.
@@ -221,7 +206,7 @@ fn skips_deletes_and_options_drop_a_new_field_in_silence() {
     let original = LAYOUTS[2].record();
     for mappings in EXCEPTIONS {
         let record = with_new_field(&original, &["customer".to_owned()], &Datum::Text(NEW_VALUE.to_owned()));
-        assert_eq!(fate(mappings, Format::Json, record), Fate::Unnoticed, "{mappings}");
+        assert_eq!(fate(mappings, Format::Json, record), Fate::Dropped, "{mappings}");
     }
 }
 
@@ -237,7 +222,7 @@ fn the_envelope_of_a_change_event_may_have_new_fields() {
                       unknown_fields = 'error' }";
 
     for path in event.record_paths() {
-        let expected = if path == ["after"] { Fate::Rejected } else { Fate::Unnoticed };
+        let expected = if path == ["after"] { Fate::Rejected } else { Fate::Dropped };
         assert_eq!(
             fate(mappings, Format::Json, with_new_field(&event, &path, &text(NEW_VALUE))),
             expected,
@@ -253,5 +238,5 @@ fn an_object_that_a_column_reads_is_dropped_with_a_record_that_has_no_rows() {
         Datum::record([("customer", customer), ("lines", Datum::EmptyList(Box::new(Datum::Integer(0))))]);
     let mappings = "{ table = 'items', rows = 'value.lines', columns.rest = 'value.customer', unknown_fields = 'error' }";
 
-    assert_eq!(fate(mappings, Format::Json, record), Fate::Unnoticed);
+    assert_eq!(fate(mappings, Format::Json, record), Fate::Dropped);
 }

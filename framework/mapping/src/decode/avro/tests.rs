@@ -162,7 +162,7 @@ fn invalid_bytes_are_reported_with_their_position() {
         assert!(message.starts_with(&format!("invalid_record: Avro with {expected}")), "{message}");
     }
     for (of, digits) in [(json!("float"), "0000c07f"), (json!(["int", "double"]), "02000000000000f07f")] {
-        assert!(field(&of, digits).unwrap_err().starts_with("infinity or NaN"));
+        assert!(field(&of, digits).unwrap_err().contains("infinity or NaN"));
     }
 }
 

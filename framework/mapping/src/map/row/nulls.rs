@@ -152,7 +152,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns the objects and the null that a source's path leads through.
-    fn objects_on_path<'s, T: Table>(
+    pub(crate) fn objects_on_path<'s, T: Table>(
         &self,
         step: &RowStep<'_, 'b, T>,
         source: &'s ColumnSource,

@@ -1,7 +1,5 @@
 //! Notes a doubt if a record has its own value for the column of a soft delete, and the sink writes another.
 
-use std::borrow::Cow;
-
 use oncesink_engine::internal::path::Path;
 
 use super::RowBuilder;
@@ -58,13 +56,13 @@ impl<'b> RowBuilder<'b> {
 }
 
 /// Returns whether a field of the row is excluded, is tested by a condition, or describes a change event.
-fn is_accounted_for<T: Table>(step: &RowStep<'_, '_, T>, name: &Cow<'_, str>) -> bool {
+fn is_accounted_for<T: Table>(step: &RowStep<'_, '_, T>, name: &str) -> bool {
     let is_field = |place: &FieldPath| match place {
-        FieldPath::Record(Path::Value(path)) if step.is_at_top() => *path == [&**name],
-        _ => step.mapping.in_row(place).is_some_and(|path| path == [&**name]),
+        FieldPath::Record(Path::Value(path)) if step.is_at_top() => *path == [name],
+        _ => step.mapping.in_row(place).is_some_and(|path| path == [name]),
     };
 
     step.mapping.section.is_event_field(name)
         || step.mapping.section.filters().flat_map(|filter| filter.field_paths()).any(is_field)
-        || step.exclusion(std::slice::from_ref(name)).is_excluded
+        || step.exclusion(&[name.into()]).is_excluded
 }

@@ -389,7 +389,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
         let Some(rest) = rest.filter(|name| self.request.allows(name)) else {
             return self.add_option(
                 "unknown_fields = \"error\"",
-                "rejects records with new fields; or \"ignore\", \"column:<json column>\"",
+                "rejects records with new fields; or \"ignore\", \"merge:<json column>\"",
             );
         };
 
