@@ -132,8 +132,10 @@ pub(super) async fn mapping(
 
     let schemas = Vec::from_iter(schemas_used(sink, &records));
     let subject = format!("{topic} -> {}", previewed.target);
-    let bad: Vec<&BadRecord> =
+    let mut bad: Vec<&BadRecord> =
         previewed.becomes.iter().filter_map(|becomes| becomes.as_ref().err()).collect();
+    // A record that will stop its partition matters more than one that will be skipped.
+    bad.sort_by_key(|bad| sink.on_bad_record == OnBadRecord::Skip && bad.reason.is_skippable());
     let sampled = previewed.becomes.len();
     let takeover =
         if sink.start_group.is_some() { previewed.account.takeover_warnings.clone() } else { Vec::new() };

@@ -187,7 +187,7 @@ async fn check_and_run_warn_about_options_that_lose_or_keep_the_wrong_values() {
          columns.at = { timestamp_converter = { target = 'timestamp', format = 'dd/MM/yyyy' } }\nflatten =",
     );
 
-    let warnings = ["To exclude cardNumber", "Use time_format"];
+    let warnings = ["row.cardNumber", "Use time_format"];
     for command in ["oncesink check", RUN] {
         let output = pipeline.folder.assert_output(command, 0, "").await;
         assert!(warnings.iter().all(|warning| output.contains(warning)), "{output}");

@@ -102,7 +102,7 @@ async fn a_column_for_the_whole_value_does_not_hide_a_record_that_lacks_its_rows
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_record_that_replaces_its_rows_with_none_has_unread_fields_too() {
-    let mut pipeline = pipeline_with(&[r#"{"id":1,"lines":[],"note":"x"}"#]).await;
+    let mut pipeline = pipeline_with(&[r#"{"id":1,"lines":[]}"#, r#"{"id":1,"lines":[],"note":"x"}"#]).await;
     let mapping = "{ table = 'lines', rows = 'value.lines', mode = 'replace', key = ['id'], key_from = 'value', \
                    delete = 'none' }";
 

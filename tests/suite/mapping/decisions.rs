@@ -55,14 +55,14 @@ fn an_unclear_mapping_is_refused_until_its_advice_is_followed() {
             "exclude = ['card'], columns.raw = { from = 'value', keep = ['card'] }",
         ),
         (
-            "mode = 'upsert', unknown_fields = 'column:doc'",
+            "mode = 'upsert', delete = 'none', unknown_fields = 'column:doc'",
             r#"unknown_fields = "merge:doc""#,
-            "mode = 'upsert', unknown_fields = 'merge:doc'",
+            "mode = 'upsert', delete = 'none', unknown_fields = 'merge:doc'",
         ),
         (
-            "mode = 'update', unknown_fields = 'column:doc'",
+            "mode = 'update', delete = 'none', unknown_fields = 'column:doc'",
             "optional = true in columns.doc",
-            "mode = 'update', unknown_fields = 'column:doc', columns.doc.optional = true",
+            "mode = 'update', delete = 'none', unknown_fields = 'column:doc', columns.doc.optional = true",
         ),
     ] {
         let refusal = trial(ddl, mapping, Format::Json, &[]).unwrap_err();
@@ -85,7 +85,7 @@ fn an_unset_protobuf_message_needs_a_decision_in_an_update() {
         let mapping = format!("{mode} columns.town = {{ from = 'value.address.town'{option} }}");
         outcome(&trial(ddl, &mapping, format, &record).unwrap())
     };
-    let upsert = "mode = 'upsert', key_from = 'value',";
+    let upsert = "mode = 'upsert', delete = 'none', key_from = 'value',";
 
     let stop = written(Format::Protobuf, upsert, "");
     assert!(stop.starts_with("ambiguous") && stop.contains("In columns.town, set optional = true"), "{stop}");
@@ -160,11 +160,10 @@ async fn the_policy_skip_stops_at_a_record_that_only_needs_a_decision() {
     let mut pipeline = pipeline_with_policy("skip").await;
     let advice = r#"exclude = ["value.o.a"]"#;
 
-    for command in ["check", "run --until-end"] {
-        let output = pipeline.cli(command).await;
-        let text = format!("{}{}", output.out, output.err);
-        assert!(output.code != 0 && text.contains("o.a") && !text.contains("hunter2"), "{command}: {text}");
-    }
+    let checked = pipeline.cli("check").await.out;
+    assert!(checked.contains(advice) && !checked.contains("hunter2"), "{checked}");
+
+    pipeline.cli("run --until-end").await.assert_failure(4, "value.o.a");
     assert_eq!(pipeline.schema.texts("SELECT concat(id) FROM t").await, ["2"]);
     assert_eq!(pipeline.stored_offset(0).await, 2);
 

@@ -180,6 +180,8 @@ async fn a_csv_field_can_be_passed_as_a_number<P: TestDatabase>() {
     let table = "CREATE TABLE t (v integer)";
 
     assert_eq!(load::<P>(table, &as_numbers, &["9,10"], 1).await.1, ["10"]);
-    let without_as = if P::KIND == "postgres" { "10" } else { "9" };
-    assert_eq!(load::<P>(table, &mapping, &["9,10"], 1).await.1, [without_as]);
+
+    // Only Postgres gives the parameters a type. Elsewhere, the record is bad.
+    let without_as: &[&str] = if P::KIND == "postgres" { &["10"] } else { &[] };
+    assert_eq!(load::<P>(table, &mapping, &["9,10"], 1).await.1, without_as);
 }

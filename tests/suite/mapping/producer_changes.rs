@@ -11,7 +11,7 @@ on_all!(
     #[slow_on(mysql)]
     a_unit_is_ignored_for_a_protobuf_timestamp,
     #[slow_on(mysql, sqlite)]
-    a_null_that_hides_a_later_field_is_reported_and_coalesce_takes_that_field,
+    coalesce_decides_whether_a_null_hides_a_later_field,
 );
 
 /// 2026-11-30T12:00:00Z.
@@ -120,7 +120,7 @@ async fn a_unit_is_ignored_for_a_protobuf_timestamp<P: TestDatabase>() {
     }
 }
 
-async fn a_null_that_hides_a_later_field_is_reported_and_coalesce_takes_that_field<P: TestDatabase>() {
+async fn coalesce_decides_whether_a_null_hides_a_later_field<P: TestDatabase>() {
     const FROM: &str = "from = ['value.email', 'value.mail']";
     let values = [
         json!({ "id": 1, "email": null, "mail": "old" }),
@@ -131,14 +131,12 @@ async fn a_null_that_hides_a_later_field_is_reported_and_coalesce_takes_that_fie
         json!({ "id": 6 }),
     ];
 
-    for (option, first, warns) in
-        [("", "NULL", true), (", coalesce = false", "NULL", false), (", coalesce = true", "old", false)]
-    {
+    for (option, first) in [(", coalesce = false", "NULL"), (", coalesce = true", "old")] {
         let pipeline = pipeline::<P>("email text", &format!("columns.email = {{ {FROM}{option} }}")).await;
         produce(&pipeline, (1..=6).map(|id| json!({ "id": id, "email": "stored" }))).await;
         produce(&pipeline, values.clone()).await;
 
-        check_and_run(&pipeline, "coalesce = true", warns).await;
+        pipeline.run_until_end().await;
         let rows = pipeline.schema.texts("SELECT coalesce(email, 'NULL') FROM t ORDER BY id").await;
         assert_eq!(rows, [first, "new", "old", "NULL", "NULL", "stored"], "{option}");
         pipeline.cli("verify").await.assert_success();

@@ -267,8 +267,14 @@ impl TableMappingSection {
             self.write_mode == WriteMode::Skip,
             self.manages(),
         ];
-        !more.contains(&true)
-            && self.columns.values().all(|column| ColumnConfig::try_from(column.value.clone()).is_ok())
+
+        // An update must set `optional` for its collected fields, and that must not unwrap its envelopes.
+        let fits = |(name, column): (&String, &Located<ColumnOptions>)| {
+            let is_required = self.config.mode.folds() && self.column_for_unknown_fields() == Some(name);
+            let optional = column.value.optional.filter(|_| !is_required);
+            ColumnConfig::try_from(ColumnOptions { optional, ..column.value.clone() }).is_ok()
+        };
+        !more.contains(&true) && self.columns.iter().all(fits)
     }
 }
 

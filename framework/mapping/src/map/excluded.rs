@@ -89,6 +89,17 @@ impl<T: Table> Mapping<T> {
         Some((root, slot.map(|slot| &self.slots[*slot]).into_iter().chain(below).map(Cow::from).collect()))
     }
 
+    /// Returns whether a column takes the field at a path in the value, or something that contains it.
+    pub(crate) fn stores_field_at(&self, path: &[&str]) -> bool {
+        let rows = self.section.rows.as_deref().unwrap_or_default();
+        let sources = self.sources.iter().flatten().flat_map(ColumnSource::each);
+
+        sources.filter_map(|source| self.place_of(source)).any(|(root, below)| {
+            let above = rows.iter().filter(|_| root == Root::Row).map(String::as_str);
+            path.starts_with(&Vec::from_iter(above.chain(below.iter().map(|name| &**name))))
+        })
+    }
+
     /// Returns the cell that a source has given a column, without the excluded fields.
     pub(super) fn cut_cell<'b>(
         &self,

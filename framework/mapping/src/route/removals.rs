@@ -57,10 +57,10 @@ impl<T: Table> RoutedValue<'_, '_, T> {
 
     /// Notes a tombstone that passes a mapping by only because it has no value for the condition to test.
     fn note_missed_tombstone(&self) {
-        let is_deleted_from = |table: &T| {
+        let is_decided_for = |table: &T| {
             let mut others = self.mappings().map(|(_, other)| other);
             others.any(|other| {
-                other.tombstones == TombstonePolicy::Delete && other.table.display() == table.display()
+                other.tombstones != TombstonePolicy::Bad && other.table.display() == table.display()
             })
         };
         let is_missed = |mapping: &&Mapping<T>| {
@@ -69,7 +69,7 @@ impl<T: Table> RoutedValue<'_, '_, T> {
                 && mapping.section.config.delete.is_none()
                 && when.reads_value()
                 && when.fits(self.tested) == Ok(true)
-                && !is_deleted_from(&mapping.table)
+                && !is_decided_for(&mapping.table)
         };
 
         let reached = self.matched.iter().copied().find(|nth| self.topic.sections[*nth].mapping().is_none());

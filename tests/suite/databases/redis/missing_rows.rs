@@ -22,7 +22,7 @@ async fn records_without_rows_are_reported_until_they_are_skipped() {
     ];
     pipeline.expect("check", true, &findings).await;
 
-    pipeline.expect("run --until-end", false, &["unread_field"]).await;
+    pipeline.expect("run --until-end", false, &["stopped"]).await;
     assert_eq!(pipeline.views("home"), 1);
 
     pipeline.operation = "key = 'views:${row.page}'\nrows = 'value.visits'\n\

@@ -72,7 +72,9 @@ fn null_that_hides_a_later_path_needs_a_decision() -> Case {
 
 fn optional_decides_what_an_update_does_to_collected_fields() -> Case {
     let mapping = |optional: bool| {
-        format!("{{ mode = 'upsert', unknown_fields = 'column:rest', columns.rest.optional = {optional} }}")
+        format!(
+            "{{ mode = 'upsert', delete = 'none', unknown_fields = 'column:rest', columns.rest.optional = {optional} }}"
+        )
     };
     Case::variants(
         "CREATE TABLE {t} (id integer PRIMARY KEY, n integer, rest json)",

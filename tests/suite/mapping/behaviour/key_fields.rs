@@ -42,7 +42,7 @@ fn a_key_field_that_identifies_no_row_may_be_dropped() -> Case {
             r#""listed":{{{upsert},"ignore_key_fields":["tenant"]}},
                "inserted":{{"table":"t",{ignore},"columns":{{"id":"key.id"}}}},
                "summed":{{{upsert},{ignore},"columns":{{"n":{{"add":true}}}}}},
-               "wrapped":{{{upsert},{ignore},"columns":{{"id":"key.payload.id"}}}}"#
+               "wrapped":{{{upsert},{ignore},"unwrap_key":false,"columns":{{"id":"key.payload.id"}}}}"#
         ))
         .records([record(1, "listed"), record(2, "inserted"), record(3, "summed"), record(3, "summed")])
         .records([kv(r#"{"schema":null,"payload":{"id":4}}"#, r#"{"n":1}"#).at("wrapped", 0)])

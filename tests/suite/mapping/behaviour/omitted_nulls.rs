@@ -20,7 +20,8 @@ fn optional_mapping_covers_nullable_columns_without_a_default() -> Case {
          INSERT INTO t VALUES (1, 1, 1, 1, 1, 1, 1, 1, '[1]')",
         &format!(
             r#"{OPTIONAL},"exclude":["excluded"],"unknown_fields":"column:rest",
-               "columns":{{"nested":"value.o.n","own":{{"optional":true}},"protected":{{"optional":false}}}}"#
+               "columns":{{"nested":"value.o.n","own":{{"optional":true}},"protected":{{"optional":false}},
+                          "rest":{{"optional":false}}}}"#
         ),
     )
     .records([kv("1", "{}")])
@@ -63,7 +64,7 @@ fn optional_mapping_leaves_the_columns_of_other_mappings_alone() -> Case {
     .tables(&format!(
         r#""orders":{{"table":"t",{OPTIONAL}}},
            "payments":{{"table":"t","mode":"upsert","delete":"none","columns":{{"paid":"value.amount"}},
-                        "unknown_fields":"column:rest"}},
+                        "unknown_fields":"merge:rest"}},
            "notes":{{"columns":{{"note":"value.text"}}}}"#
     ))
     .records([

@@ -19,13 +19,13 @@ fn columns_come_from_anywhere_in_a_record() -> Case {
     .records([
         kv(
             r#"{"id":1,"tenant":{"id":4}}"#,
-            r#"{"customer":{"address":{"city":"Ulm","zip":1},"x":1},"a.b":5}"#,
+            r#"{"customer":{"address":{"city":"Ulm"}},"a.b":5}"#,
         )
         .header("trace", Some("old"))
         .header("trace", Some("abc"))
         .timestamp(1_700_000_000_123),
         kv(r#"{"id":2}"#, r#"{"customer":{"address":null}}"#).at("t", 1),
-        kv(r#"{"id":3}"#, r#"{"customer":7}"#).header("trace", None).at("t", 1),
+        kv(r#"{"id":3}"#, r#"{"customer":{}}"#).header("trace", None).at("t", 1),
         tombstone(r#"{"id":4,"tenant":{"id":4}}"#),
         kv(r#"{"id":5}"#, r#"{"customers":7}"#).at("t", 1),
     ])
@@ -58,7 +58,8 @@ fn unknown_fields_are_ignored_or_kept_as_configured() -> Case {
     Case::new(&format!("{}{}", extra("lax", "varchar(9)"), extra("kept", "json")), "")
         .tables(
             r#""lax":{"mode":"upsert","key":["id"],"delete":"none","unknown_fields":"ignore","ignore_key_fields":["z"]},
-               "kept":{"mode":"upsert","key":["id"],"delete":"none","unknown_fields":"column:extra"}"#,
+               "kept":{"mode":"upsert","key":["id"],"delete":"none","unknown_fields":"column:extra",
+                       "columns":{"extra":{"optional":false}}}"#,
         )
         .records([
             kv(r#"{"id":1,"z":0}"#, r#"{"a":1,"y":[1,{"b":2}],"x":"q"}"#).at("lax", 0),

@@ -23,7 +23,10 @@ fn certain_placeholder_is_absent_and_stored_as_null() -> Case {
         "CREATE TABLE {t} (id integer PRIMARY KEY, gone timestamp)",
         &[
             ("deleting", GONE),
-            ("skipping", "{ mode = 'skip', when.'value.gone'.exists = true }, { mode = 'upsert' }"),
+            (
+                "skipping",
+                "{ mode = 'skip', when.'value.gone'.exists = true }, { mode = 'upsert', delete = 'none' }",
+            ),
         ],
         &marked(&[
             r#""0001-01-01T00:00:00Z""#,
@@ -65,7 +68,7 @@ fn doubtful_placeholder_does_not_matter_if_another_test_fails() -> Case {
 fn other_uses_of_exists_take_a_placeholder_for_a_value() -> Case {
     Case::variants(
         "CREATE TABLE t (id integer PRIMARY KEY)",
-        &[("t", "{ mode = 'upsert', when.'value.gone'.exists = true }")],
+        &[("t", "{ mode = 'upsert', delete = 'none', when.'value.gone'.exists = true }")],
         &marked(&["0", r#""0001-01-01""#]),
     )
     .rows("SELECT count(*) FROM t", ["2"])

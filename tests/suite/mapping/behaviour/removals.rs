@@ -13,7 +13,8 @@ const STORED: &str =
     "CREATE TABLE {t} (id integer PRIMARY KEY, n integer); INSERT INTO {t} VALUES (1, 1), (2, 2), (3, 3)";
 
 fn null_in_place_of_the_rows_needs_a_decision() -> Case {
-    let mapping = |options: &str| format!("{{ rows = 'value.cart.line', mode = 'upsert'{options} }}");
+    let mapping =
+        |options: &str| format!("{{ rows = 'value.cart.line', mode = 'upsert', delete = 'none'{options} }}");
     Case::variants(
         STORED,
         &[
@@ -53,8 +54,8 @@ fn null_above_a_not_null_column_needs_a_decision() -> Case {
     Case::variants(
         "CREATE TABLE {t} (id integer PRIMARY KEY, town varchar(9) NOT NULL, n integer); INSERT INTO {t} VALUES (1, 'Ulm', 0)",
         &[
-            ("unsaid", "{ mode = 'upsert', columns.town = 'value.address.town' }"),
-            ("advised", "{ mode = 'upsert', columns.town = { from = 'value.address.town', optional = false } }"),
+            ("unsaid", "{ mode = 'upsert', delete = 'none', columns.town = 'value.address.town' }"),
+            ("advised", "{ mode = 'upsert', delete = 'none', columns.town = { from = 'value.address.town', optional = false } }"),
         ],
         &[kv("1", r#"{"n":1}"#), kv("1", r#"{"n":2,"address":null}"#)],
     )
@@ -66,7 +67,9 @@ fn null_above_a_not_null_column_needs_a_decision() -> Case {
 
 fn tombstone_that_a_condition_cannot_test_needs_a_decision() -> Case {
     let mappings = |options: &str| {
-        format!("{{ mode = 'upsert', when.'value.type' = 'boat'{options} }}, {{ mode = 'skip' }}")
+        format!(
+            "{{ newer = 'n', columns.n = 'timestamp', when.'value.type' = 'boat'{options} }}, {{ mode = 'skip' }}"
+        )
     };
     Case::variants(
         STORED,
@@ -75,8 +78,12 @@ fn tombstone_that_a_condition_cannot_test_needs_a_decision() -> Case {
             ("kept", &mappings(", delete = 'none'")),
             ("deleted", &mappings(", delete = 'tombstone'")),
             ("inserted", "{ when.'value.type' = 'boat' }, { mode = 'skip' }"),
+            (
+                "shared",
+                "{ newer = 'n', when.'value.type' = 'boat' }, { when.'value.type' = 'car', delete = 'none' }",
+            ),
         ],
-        &[tombstone("1")],
+        &[tombstone("1").timestamp(9)],
     )
     .bad([("unsaid", 0, 0, "ambiguous", None)])
     .advice([r#"delete = "tombstone""#, r#"delete = "none""#])

@@ -70,7 +70,7 @@ fn rows_under_a_misspelt_field_are_rejected_instead_of_skipped() -> Case {
 fn envelope_is_not_unwrapped_for_a_mapping_that_names_its_payload() -> Case {
     let record = v(r#"{"schema":{"type":"struct","fields":[]},"payload":{"a":1}}"#);
     Case::new("CREATE TABLE t (a integer)", "")
-        .tables(r#""t":{"unknown_fields":"ignore"},"closed":{"table":"t","unknown_fields":"ignore","columns":{"a":"value.payload.a"}}"#)
+        .tables(r#""t":{"unknown_fields":"ignore"},"closed":{"table":"t","unwrap_value":false,"unknown_fields":"ignore","columns":{"a":"value.payload.a"}}"#)
         .records([record.clone().at("closed", 0), record, v(r#"{"before":null,"after":{"a":2},"op":"c"}"#), v(r#"{"schema":null,"payload":null}"#)])
         .rows("SELECT a FROM t", ["1", "1"])
         .bad([("t", 0, 1, "unknown_field", Some("before")), ("t", 0, 2, "tombstone", None)])

@@ -13,7 +13,10 @@ fn null_object_does_not_clear_a_column_whose_path_avoids_it() -> Case {
     Case::variants(
         "CREATE TABLE t (id integer PRIMARY KEY, user_agent varchar(9), user_name varchar(9));
          INSERT INTO t VALUES (1, 'curl', 'Oda')",
-        &[("t", "{ mode = 'upsert', flatten = '_', columns.user_agent = 'value.user_agent' }")],
+        &[(
+            "t",
+            "{ mode = 'upsert', delete = 'none', flatten = '_', columns.user_agent = 'value.user_agent' }",
+        )],
         &[kv("1", r#"{"user":null}"#)],
     )
     .rows("SELECT user_agent, user_name FROM t", ["curl|null"])

@@ -7,6 +7,7 @@ cases!(
     unmapped_rest_of_the_key_counts_as_an_unknown_field,
     field_that_nothing_reads_needs_a_decision,
     field_beside_or_instead_of_the_rows_needs_a_decision,
+    rest_of_a_row_is_stored_by_a_column_for_the_whole_array,
     object_that_a_column_reads_is_unread_if_the_rows_are_missing,
     nulls_metadata_deletes_and_skips_have_nothing_to_read,
 );
@@ -121,6 +122,15 @@ fn field_beside_or_instead_of_the_rows_needs_a_decision() -> Case {
     .rows("SELECT n FROM advised", ["1"])
     .rows("SELECT n FROM around", ["1"])
     .rows("SELECT n FROM lax", ["1"])
+}
+
+fn rest_of_a_row_is_stored_by_a_column_for_the_whole_array() -> Case {
+    Case::variants(
+        "CREATE TABLE t (items json); CREATE TABLE notes (note integer)",
+        &[("t", "{}, { table = 'notes', rows = 'value.items', columns.note = 'row.gift.note' }")],
+        &[v(r#"{"items":[{"gift":{"note":1,"wrap":2}}]}"#)],
+    )
+    .rows("SELECT note FROM notes", ["1"])
 }
 
 fn object_that_a_column_reads_is_unread_if_the_rows_are_missing() -> Case {

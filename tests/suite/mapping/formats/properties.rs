@@ -105,9 +105,11 @@ const LAYOUTS: [Layout; 8] = [
     },
     Layout {
         name: "lists of paths",
-        mappings: "[{ table = 'orders', columns.email = ['value.email', 'value.contact.mail'], \
+        mappings: "[{ table = 'orders', \
+                      columns.email = { from = ['value.email', 'value.contact.mail'], coalesce = false }, \
                       columns.city = { from = ['value.city', 'value.contact.town'], coalesce = true } }, \
-                    { table = 'items', rows = 'value.lines', columns.item = ['row.item', 'value.email'] }]",
+                    { table = 'items', rows = 'value.lines', \
+                      columns.item = { from = ['row.item', 'value.email'], coalesce = false } }]",
         record: |random| {
             let contact = Datum::record([("mail", random.text()), ("town", random.text())]);
             let email = random.text();

@@ -226,10 +226,12 @@ impl Trial {
         let Self { condition, role, table, .. } = self;
         let mut results = items.iter().zip(self.selected(producer, batch));
 
-        // `false` and 1970-01-01 may be placeholders, so their mere presence must not delete or skip.
+        // `false`, 1970-01-01 and a blank text may be placeholders, so their mere presence must not delete or skip.
         let is_placeholder = |item: &Item| {
+            let is_blank_text = *table == "named" && item.kind.is_none();
             (condition.contains("'value.gone'.exists = true") && item.gone == Some(false))
                 || (condition.contains("'value.due'.exists = true") && item.due == Some(0))
+                || (is_blank_text && !matches!(producer, Producer::MarkedCsv))
         };
         let is_right = |item: &Item, found: &Result<bool, String>| match role {
             Role::Skip | Role::DeleteWhen if selects(item) && is_placeholder(item) => {

@@ -1,8 +1,5 @@
 //! Equivalent mappings give equal rows: paths and `flatten`, a mapped and a computed column, and a Redis
 //! hash and a row. All are compared with the same reference.
-//!
-//! The exception is a NOT NULL column. A path through a null leaves it as it is, as `last_record.rs` shows,
-//! whereas `flatten` gives it a null that it rejects.
 
 use oncesink::Batch;
 use oncesink::config::{
@@ -14,7 +11,7 @@ use oncesink_test_support::redis::RedisServer;
 
 use super::history::{self, Lives};
 use super::last_record::EVENTS;
-use super::replay::{FORMATS, PATHS, Row, Subject, assert_rows};
+use super::replay::{EXPLICIT_NULLS, FORMATS, OPTIONAL_PATHS, PATHS, Row, Subject, assert_rows};
 use crate::harness::{TestDatabase, on_all};
 
 on_all!(paths_flatten_and_expressions_give_equal_rows);
@@ -51,7 +48,8 @@ pub(super) const ALTERNATIVES: Subject = Subject {
 };
 
 async fn paths_flatten_and_expressions_give_equal_rows<D: TestDatabase>() {
-    assert_rows::<D>(&[FLATTENED, PATHS, COMPUTED, ALTERNATIVES], "", &FORMATS).await;
+    assert_rows::<D>(&[FLATTENED, OPTIONAL_PATHS], "", &FORMATS).await;
+    assert_rows::<D>(&[PATHS, COMPUTED, ALTERNATIVES], "", &EXPLICIT_NULLS).await;
 }
 
 /// Returns a sink that writes the columns of a subject to hashes.
@@ -95,14 +93,16 @@ fn hashes(server: &RedisServer, topic: &str) -> Vec<Row> {
 async fn a_hash_equals_a_row() {
     let server = RedisServer::start();
 
-    for (subject, options) in [(PATHS, "delete = 'tombstone'"), (EVENTS, "format = 'debezium'")] {
+    for (subject, options, formats) in
+        [(PATHS, "delete = 'tombstone'", &EXPLICIT_NULLS[..]), (EVENTS, "format = 'debezium'", &FORMATS)]
+    {
         let topic = subject.table;
         let section = redis_sink(&server, topic, options);
         let target = Redis::new(&section).unwrap();
         let sink = RedisSink::new(&section.sink_config().unwrap(), &[topic.to_owned()]).unwrap();
 
         let mut lives = Lives::default();
-        for (seed, format) in (0..).zip(FORMATS) {
+        for (seed, format) in (0..).zip(formats.iter().copied()) {
             for changes in history::batches(seed) {
                 let mut tx = target.begin().await.unwrap();
                 sink.add_batch(&mut tx, &Batch::new(vec![subject.part(format, 0, &changes)])).unwrap();

@@ -1,10 +1,10 @@
 //! The last record of a key decides its rows, if all records are complete.
 
 use super::history::{Address, Change, Line, Order};
-use super::replay::{FORMATS, PATHS, Row, Subject, assert_rows, cell, last, latest};
+use super::replay::{EXPLICIT_NULLS, FORMATS, PATHS, Row, Subject, assert_rows, cell, last, latest};
 use crate::harness::{TestDatabase, on_all};
 
-on_all!(the_last_record_of_a_key_decides_its_rows, earlier_records_matter_only_where_the_manual_says_so);
+on_all!(the_last_record_of_a_key_decides_its_rows, earlier_records_matter_only_if_an_option_keeps_them);
 
 pub(super) const EVENTS: Subject = Subject {
     table: "change_events",
@@ -49,14 +49,15 @@ const REPLACED_ADDRESS: Subject = Subject {
     rows: |orders| last(orders).address.iter().map(row_of_address).collect(),
 };
 
-const EXCEPTIONS: [Subject; 4] = [
-    // A null object leaves a NOT NULL column as it is.
+const KEEPING: [Subject; 4] = [
+    // With `optional = false`, a null object leaves a NOT NULL column as it is.
     Subject {
         table: "required",
         columns: "id integer PRIMARY KEY, zip integer NOT NULL DEFAULT -1, city text",
         options: "mode = 'upsert'
             delete = 'tombstone'
-            columns = { zip = 'value.address.zip', city = 'value.address.city' }",
+            columns.zip = { from = 'value.address.zip', optional = false }
+            columns.city = { from = 'value.address.city', optional = true }",
         value: Change::plain,
         rows: row_with_latest_zip,
     },
@@ -66,25 +67,29 @@ const EXCEPTIONS: [Subject; 4] = [
         columns: "id integer PRIMARY KEY, zip integer NOT NULL DEFAULT -1, city text",
         options: "mode = 'upsert'
             delete = 'tombstone'
-            columns = { zip = { sql = ':code + 0' }, code = 'value.address.zip', city = 'value.address.city' }",
+            columns.zip = { sql = ':code + 0', optional = false }
+            columns.code = 'value.address.zip'
+            columns.city = { from = 'value.address.city', optional = true }",
         value: Change::plain,
         rows: row_with_latest_zip,
     },
-    // An upsert keeps its row if the object that `rows` names is null.
+    // With `null_rows = "keep"`, an upsert keeps its row if the object that `rows` names is null.
     Subject {
         table: "upserted_address",
         options: "mode = 'upsert'
             rows = 'value.address'
+            null_rows = 'keep'
             delete = 'tombstone'
-            columns.storey = 'row.flat.storey'",
+            columns.storey = { from = 'row.flat.storey', optional = true }",
         rows: |orders| latest_address(orders).into_iter().map(row_of_address).collect(),
         ..REPLACED_ADDRESS
     },
-    // A null above `rows` replaces nothing.
+    // With that option, a null above `rows` replaces nothing.
     Subject {
         table: "phones",
         columns: "id integer, nr integer, phone integer, PRIMARY KEY (id, nr)",
         options: "rows = 'value.address.phones'
+            null_rows = 'keep'
             mode = 'replace'
             key = ['id']
             delete = 'tombstone'
@@ -118,9 +123,10 @@ fn row_with_latest_zip(orders: &[Order]) -> Vec<Row> {
 }
 
 async fn the_last_record_of_a_key_decides_its_rows<D: TestDatabase>() {
-    assert_rows::<D>(&[PATHS, EVENTS, MARKED, LINES, REPLACED_ADDRESS], "", &FORMATS).await;
+    assert_rows::<D>(&[PATHS, MARKED], "", &EXPLICIT_NULLS).await;
+    assert_rows::<D>(&[EVENTS, LINES, REPLACED_ADDRESS], "", &FORMATS).await;
 }
 
-async fn earlier_records_matter_only_where_the_manual_says_so<D: TestDatabase>() {
-    assert_rows::<D>(&EXCEPTIONS, "", &FORMATS).await;
+async fn earlier_records_matter_only_if_an_option_keeps_them<D: TestDatabase>() {
+    assert_rows::<D>(&KEEPING, "", &FORMATS).await;
 }

@@ -12,6 +12,9 @@ use crate::mapping::formats::encode::Format;
 /// The formats that send their nulls.
 pub(super) const FORMATS: [Format; 4] = [Format::Json, Format::Connect, Format::Avro, Format::Protobuf];
 
+/// The formats in which a null object is explicit. An unset Protobuf message needs the option `optional`.
+pub(super) const EXPLICIT_NULLS: [Format; 3] = [Format::Json, Format::Connect, Format::Avro];
+
 /// The values of a row, without its ID.
 pub(super) type Row = Vec<Option<String>>;
 
@@ -38,6 +41,15 @@ pub(super) const PATHS: Subject = Subject {
         columns.address_flat_storey = 'value.address.flat.storey'",
     value: Change::plain,
     rows: row_of_last_order,
+};
+
+pub(super) const OPTIONAL_PATHS: Subject = Subject {
+    table: "optional_paths",
+    options: "mode = 'upsert'
+        delete = 'tombstone'
+        columns.address_city = { from = 'value.address.city', optional = true }
+        columns.address_flat_storey = { from = 'value.address.flat.storey', optional = true }",
+    ..PATHS
 };
 
 pub(super) fn cell(value: Option<impl ToString>) -> Option<String> {

@@ -256,7 +256,7 @@ impl Scenario {
             self.with(Newer, ", newer = 'v'"),
             if self.database == Target::Mysql { ", zone = 'UTC'" } else { "" },
             self.with(Debezium, ", format = 'debezium'"),
-            self.with(CollectedFields, ", unknown_fields = 'column:extra'"),
+            self.with(CollectedFields, ", unknown_fields = 'column:extra', columns.extra.optional = false"),
             self.with(MergedFields, ", unknown_fields = 'merge:extra'"),
             if collects && self.database == Target::Mysql { ", columns.extra.as = 'json-text'" } else { "" },
         ];

@@ -9,6 +9,7 @@
 //! | The check of a row rejects or collects the field. | Nothing |
 //! | It has no data, or is metadata around the rows of a change event. | Nothing |
 //! | An owner or a reader has an explicit `unknown_fields = "error"`. | `UnknownField` |
+//! | A column stores an object or an array around the row. | Nothing |
 //! | It is an attribute of a CloudEvent, or metadata of a change event without rows. | Nothing |
 //! | No owner could see it, and it has readers that all ignore unknown fields. | Nothing |
 //! | Any other | `UnreadField` |
@@ -85,7 +86,21 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
         }
 
         let is_ignored = self.checking_owners().next().is_none() && self.is_ignored_by_readers();
-        (!is_ignored && !self.is_metadata()).then_some(Reason::UnreadField)
+        (!is_ignored && !self.is_metadata() && !self.is_stored_from_outside()).then_some(Reason::UnreadField)
+    }
+
+    /// Returns whether a column stores an object or an array that contains the current field of a nested row.
+    fn is_stored_from_outside(&self) -> bool {
+        let Some(rows) = self.step.mapping.section.rows.as_ref().filter(|_| !self.begins_at_value()) else {
+            return false;
+        };
+        // A field path does not lead into an array.
+        let in_row = self.path.iter().filter(|_| self.step.element.is_none());
+        let path = Vec::from_iter(rows.iter().map(String::as_str).chain(in_row.map(|name| &**name)));
+
+        let input = self.step.input;
+        let mut writing = input.mappings().map(|(_, mapping)| mapping).filter(|one| input.has_rows_for(one));
+        writing.any(|mapping| mapping.stores_field_at(&path))
     }
 
     /// Like [`Search::judge`], for a field that a column reads whole. If the value lacks its rows, such an
