@@ -227,7 +227,7 @@ async fn an_unmapped_nested_field_that_first_appears_at_run_time_stops_its_parti
 
     let record = Record::to(0).value(r#"{"seq":1,"customer":{"name":"Zoe","late":1}}"#);
     pipeline.kafka.produce(&pipeline.topic, [record]).await;
-    wait_for_log(&process, &["unread_field", "value.customer.late"]).await;
+    wait_for_log(&process, &["stopped", "value.customer.late"]).await;
     stop(process).await;
 }
 

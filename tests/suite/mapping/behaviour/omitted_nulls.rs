@@ -63,8 +63,8 @@ fn optional_mapping_leaves_the_columns_of_other_mappings_alone() -> Case {
     )
     .tables(&format!(
         r#""orders":{{"table":"t",{OPTIONAL}}},
-           "payments":{{"table":"t","mode":"upsert","delete":"none","columns":{{"paid":"value.amount"}},
-                        "unknown_fields":"merge:rest"}},
+           "payments":{{"table":"t","mode":"upsert","delete":"none","unknown_fields":"column:rest",
+                        "columns":{{"paid":"value.amount","rest":{{"optional":false}}}}}},
            "notes":{{"columns":{{"note":"value.text"}}}}"#
     ))
     .records([
