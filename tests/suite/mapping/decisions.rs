@@ -124,6 +124,18 @@ fn twenty_thousand_unread_fields_give_one_short_message() {
 }
 
 #[test]
+fn an_exclusion_that_misses_a_nested_field_of_its_name_causes_a_warning() {
+    let record = [Datum::record([("card", Datum::record([("number", text("4111"))]))])];
+
+    for (entry, warns) in [("number", true), ("cart.number", true), ("card.number", false), ("pin", false)] {
+        let mapping = format!("columns.doc = 'value', exclude = ['{entry}']");
+        let remarks =
+            trial("CREATE TABLE t (doc json)", &mapping, Format::Json, &record).unwrap().account.remarks();
+        assert_eq!(remarks.iter().any(|(_, text)| text.contains("row.card.number")), warns, "{remarks:?}");
+    }
+}
+
+#[test]
 fn init_writes_the_path_of_a_field_that_looks_nested() {
     let record =
         Datum::record([("user_agent", text("curl")), ("user", Datum::record([("name", text("Oda"))]))]);

@@ -36,7 +36,12 @@ pub(super) fn warnings<'r, T: Table>(
     };
     let warning = |entry: &String| {
         let unprefixed = entry.strip_prefix("value.").or(entry.strip_prefix("row.")).unwrap_or(entry);
-        let mut similar = paths.iter().filter(|path| letters(&path.concat()) == letters(unprefixed));
+        // With `rows`, an entry may mean a field outside the row.
+        let last_name = unprefixed.rsplit('.').next().filter(|_| section.rows.is_none()).map(letters);
+        let mut similar = paths.iter().filter(|path| {
+            letters(&path.concat()) == letters(unprefixed)
+                || path.last().map(|name| letters(name)) == last_name
+        });
         if similar.clone().any(|path| is_named(&section.excluded, path)) {
             return None;
         }

@@ -19,8 +19,9 @@ pub(crate) struct HeaderNames<'t> {
 
 impl<'t> HeaderNames<'t> {
     pub(crate) const ADVICE: &'static str = "a row of the CSV may be a header that differs from fields, because at \
-        least half of its values are names from that list. If it is a header, list the fields in its order, or skip \
-        it with a table mapping that has mode = \"skip\". If the records have no header, set header = \"none\"";
+        least half of its values are names from that list. If it is a header, put its names into fields in \
+        its order, set header = \"skip\", and map the new names in columns. Only if its order is that of fields may a \
+        table mapping with mode = \"skip\" drop it instead. If the records have no header, set header = \"none\"";
 
     /// Returns `None` if the format has no header.
     pub(crate) fn new(format: &'t CsvFormat) -> Option<Self> {

@@ -43,7 +43,7 @@ impl<'b> RowBuilder<'b> {
                 step.doubt_column(*column, || {
                     format!(
                         "its field path leads through a null, but the column is NOT NULL. To keep the stored \
-                         value, set optional = false in {}",
+                         value, set optional = false in {}, as in {{ from = \"...\", optional = false }}",
                         step.mapping.entry_name(*column)
                     )
                 });
