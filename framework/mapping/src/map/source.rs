@@ -324,11 +324,6 @@ impl<T: Table> Mapping<T> {
             (_, Some(ValueConversion::Number)) if !takes_numbers && converter.detail.bits == 0 => {
                 return unsuited("number");
             }
-            (_, Some(ValueConversion::Text))
-                if !matches!(converter.class, Class::Text | Class::FoldedText | Class::Untyped) =>
-            {
-                return unsuited("text");
-            }
             (_, Some(ValueConversion::Enum)) if !takes_labels => return unsuited("enum"),
             (_, Some(ValueConversion::Set)) if !takes_labels => return unsuited("set"),
             (_, Some(ValueConversion::Decimal(scale))) if !takes_numbers => {

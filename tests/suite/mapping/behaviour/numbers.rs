@@ -5,6 +5,7 @@ use super::case::{Case, v};
 cases!(
     whole_number_that_a_double_changes_needs_round,
     csv_number_in_a_computation_needs_a_type but postgres "it gives every parameter a type",
+    field_of_a_text_parameter_can_also_fill_a_number_column but postgres "it gives every parameter a type",
 );
 
 fn whole_number_that_a_double_changes_needs_round() -> Case {
@@ -43,4 +44,13 @@ fn csv_number_in_a_computation_needs_a_type() -> Case {
     .rows("SELECT n FROM advised", ["0"])
     .rows("SELECT n FROM assigned", ["3"])
     .rows("SELECT n FROM listed ORDER BY n", ["3", "7"])
+}
+
+fn field_of_a_text_parameter_can_also_fill_a_number_column() -> Case {
+    Case::variants(
+        "CREATE TABLE t (shop integer, label varchar(9))",
+        &[("t", "{ format = 'csv', fields = ['shop'], columns.label.sql = 'lower(:shop)', columns.shop.as = 'text' }")],
+        &[v("01"), v("\"\"")],
+    )
+    .rows("SELECT shop, label FROM t ORDER BY label", ["null|", "1|01"])
 }
