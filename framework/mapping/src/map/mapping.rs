@@ -94,6 +94,8 @@ pub struct Mapping<T> {
     pub(crate) column_paths: Vec<(usize, Vec<FieldPath>)>,
     /// Whether the fields of a row that are not read whole are examined further. The topic decides this.
     pub(crate) lists_partly_read: bool,
+    /// Whether nothing else reads the objects that the mapping flattens, so that the check of its row covers them.
+    pub(crate) flattens_alone: bool,
     /// Whether `unknown_fields` also applies to nested fields.
     pub(crate) checks_nested_fields: bool,
     /// The key columns that come from outside the row but have a field of their name in it, each with the
@@ -249,6 +251,7 @@ impl<T: Table> Mapping<T> {
             projections: Vec::new(),
             column_paths: Vec::new(),
             lists_partly_read: false,
+            flattens_alone: false,
             checks_nested_fields: section.unknown_fields_is_set
                 || config.unknown_fields != UnknownFields::Error,
             key_fields_in_value: Vec::new(),

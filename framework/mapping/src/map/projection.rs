@@ -66,9 +66,14 @@ impl Projection {
 
     /// Returns whether all of this field is read.
     pub(crate) fn reads_whole(&self, field: &str) -> bool {
+        self.of_field(field) == Some(&Self::All)
+    }
+
+    /// Returns the parts of this field that are read, if there are any.
+    pub(crate) fn of_field(&self, field: &str) -> Option<&Self> {
         match self {
-            Self::All => true,
-            Self::Below(fields) => fields.get(field) == Some(&Self::All),
+            Self::All => Some(self),
+            Self::Below(fields) => fields.get(field),
         }
     }
 

@@ -83,6 +83,9 @@ impl<'b> FieldSlotAssignment<'b> {
                 projected.filter_map(|(nth, (slot, _))| Some((assignment.fields[*slot]?, Some(nth))));
             assignment.partly_read =
                 assignment.unmapped.iter().map(|nth| (*nth, None)).chain(projected).collect();
+            assignment
+                .partly_read
+                .retain(|(nth, _)| !(mapping.flattens_alone && mapping.flattens(&list.names[*nth])));
             assignment.partly_read.sort_unstable();
         }
         if let Some(column) = &mapping.section.soft {

@@ -119,9 +119,17 @@ impl<T: Table> TopicRoutes<T> {
                 || topic.filters().any(RecordFilter::reads_value)
                 || topic.mappings().any(reads_parts));
 
-        for section in &mut topic.sections {
+        let is_alone = |mapping: &Mapping<T>| match mapping.is_parent() {
+            true => topic.mappings().nth(1).is_none() && !topic.filters().any(RecordFilter::reads_value),
+            false => topic.mappings().filter(|other| other.has_same_rows(mapping)).nth(1).is_none(),
+        };
+        let are_alone =
+            Vec::from_iter(topic.sections.iter().map(|section| section.mapping().is_some_and(is_alone)));
+
+        for (section, is_alone) in topic.sections.iter_mut().zip(are_alone) {
             if let TableRoute::Write(mapping) = section {
                 mapping.lists_partly_read = topic.may_leave_fields;
+                mapping.flattens_alone = is_alone;
             }
         }
         topic

@@ -25,7 +25,7 @@ use crate::decode::document::{Document, JsonNode};
 use crate::decode::json;
 use crate::decode::object::FieldValue;
 use crate::map::mapping::Mapping;
-use crate::map::projection::Coverage;
+use crate::map::projection::{Coverage, Projection};
 use crate::map::row_fields::PartlyReadField;
 use crate::table::column::Table;
 
@@ -38,10 +38,16 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
         let Some(value) = input.value.filter(|_| input.topic.may_leave_fields) else { return Ok(()) };
         let is_this_mapping = |(section, _)| section == self.section;
 
-        if self.action == RowAction::Write && !in_row.is_empty() {
+        let may_have_unread = |PartlyReadField { field, projection, .. }: &&PartlyReadField<'b>| {
+            let parts = projection.map(|nth| &self.mapping.projections[nth].1);
+            !parts.is_some_and(|parts| parts.reads_all_of(value.arena().json(field.value)))
+        };
+        let mut in_row = in_row.iter().filter(may_have_unread).peekable();
+
+        if self.action == RowAction::Write && in_row.peek().is_some() {
             let mut search = Search::new(self, value, true);
             if search.owners().next().is_some_and(is_this_mapping) {
-                search.search_row(in_row);
+                in_row.for_each(|field| search.visit_top_level(field.name.clone(), field.field));
                 search.report()?;
             }
         }
@@ -83,24 +89,18 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
         }
     }
 
-    fn search_row(&mut self, fields: &[PartlyReadField<'b>]) {
-        let projections = &self.step.mapping.projections;
-        for PartlyReadField { name, field, projection } in fields {
-            let is_read =
-                projection.is_some_and(|nth| projections[nth].1.reads_all_of(self.node(*field).raw));
-            if !is_read {
-                self.visit_top_level(name.clone(), *field);
-            }
-        }
-    }
-
     fn search_value(&mut self) {
         // An invalid value is reported when its row is read.
         let Ok(object) = self.value.object() else { return };
         let has_row = self.step.action == RowAction::Write;
 
         for (name, field) in object.fields() {
-            if !(has_row && self.step.mapping.outer_projection.reads_whole(name)) {
+            let is_read = match self.step.mapping.outer_projection.of_field(name).filter(|_| has_row) {
+                Some(Projection::All) => true,
+                Some(parts) => parts.reads_all_of(self.node(field).raw),
+                None => false,
+            };
+            if !is_read {
                 self.visit_top_level(name.clone(), field);
             }
         }
