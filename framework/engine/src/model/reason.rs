@@ -129,7 +129,8 @@ impl Reason {
 
     /// Returns the category that is stored with a dead letter. It is `decode` if the payload cannot be read,
     /// `value` if a field does not fit its column, `constraint` if the row breaks a rule of the target, and
-    /// `mapping` if the fields do not match the columns. It is unrelated to the [`Class`] of a failure.
+    /// `mapping` if the fields do not match the columns. It is unrelated to the [`Class`](crate::Class) of a
+    /// failure.
     pub const fn class(self) -> &'static str {
         match self {
             Self::InvalidJson
