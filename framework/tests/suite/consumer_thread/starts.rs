@@ -152,7 +152,13 @@ async fn no_record_is_delivered_before_the_leader_epoch_is_checked() {
     let (has_polled, polled) = mpsc::channel();
     let mut queue = member.queues.remove(0);
     let writer = std::thread::spawn(move || {
-        let first = queue.poll().and_then(PolledItem::copy_of);
+        // The assign itself puts an event into the queue, before any record has been fetched.
+        let deadline = std::time::Instant::now() + DEADLINE;
+        let mut first = None;
+        while first.is_none() && std::time::Instant::now() < deadline {
+            std::thread::yield_now();
+            first = queue.poll().and_then(PolledItem::copy_of);
+        }
         has_polled.send(()).unwrap();
         (queue, first)
     });
