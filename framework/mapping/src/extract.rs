@@ -322,8 +322,8 @@ impl<'b> ExtractedRow<'_, 'b> {
         self.bytes_of(cell, converter)
     }
 
-    /// Returns the top-level fields of the row whose names `wanted` accepts, without the excluded ones. A field
-    /// that Debezium has replaced with its placeholder is [`Extracted::Missing`].
+    /// Returns the top-level fields of the row whose names `wanted` accepts, without the excluded ones. A
+    /// field that Debezium has replaced with its placeholder is [`Extracted::Missing`].
     pub fn fields(
         &self,
         wanted: impl Fn(&str) -> bool,

@@ -10,7 +10,8 @@ const CSV: &str = "format = 'csv', fields = ['id', 'Name', 'Left_On']";
 const PEOPLE: &str = "table = 'people', names = 'ignore-case', key_from = 'value', \
                       delete_when.'value.Left_On'.exists = true";
 
-/// Writes a person whose date is blank, and one who has left. Returns the stored IDs and the reasons of dead letters.
+/// Writes a person whose date is blank, and one who has left. Returns the stored IDs and the reasons of dead
+/// letters.
 async fn outcome<D: TestDatabase>(column_type: &str, other_mapping: Option<&str>) -> Vec<String> {
     let mut pipeline = TestPipeline::<D>::create("csv_conditions", 1).await;
     pipeline

@@ -244,8 +244,8 @@ fn assignments(
     all.collect::<Vec<_>>().join(", ")
 }
 
-/// Returns a column that can be set to its own value. MySQL rejects that for an AUTO_INCREMENT column if the same
-/// statement has generated the value.
+/// Returns a column that can be set to its own value. MySQL rejects that for an AUTO_INCREMENT column if the
+/// same statement has generated the value.
 fn column_to_reassign(table: &Table) -> usize {
     let mut stored =
         (0..table.columns.len()).filter(|nth| table.columns[*nth].takes != AcceptedValueKind::Generated);
@@ -292,8 +292,9 @@ fn own_row_guard(table_changes: &TableChanges) -> Option<String> {
     Some(format!("{guard} ELSE {} END", overflow(compared.count())))
 }
 
-/// Returns a condition that fails if a row with these columns has met another one through a generated ID. That
-/// happens when AUTO_INCREMENT has reached the limit of its type, or when a sequence of MariaDB is behind.
+/// Returns a condition that fails if a row with these columns has met another one through a generated ID.
+/// That happens when AUTO_INCREMENT has reached the limit of its type, or when a sequence of MariaDB is
+/// behind.
 fn taken_id_guard(table_changes: &TableChanges, columns: &[usize]) -> Option<String> {
     let table = &*table_changes.table;
     let mut matches = Vec::new();

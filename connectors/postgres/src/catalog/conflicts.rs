@@ -1,5 +1,5 @@
-//! Reads every index on which an insert can conflict, for a table whose IDs come from a sequence, and finds the
-//! sequences that are behind.
+//! Reads every index on which an insert can conflict, for a table whose IDs come from a sequence, and finds
+//! the sequences that are behind.
 
 use sqlx::Row;
 
@@ -20,8 +20,8 @@ const INDEXES: &str = "
      WHERE i.indrelid = ANY ($1::oid || @partitions) AND (i.indisunique OR i.indisexclusion)
      ORDER BY 1";
 
-/// Returns a query for the next number of the sequence `$1`, if our role can find it out. Without the privilege
-/// SELECT, that is only possible after the first call.
+/// Returns a query for the next number of the sequence `$1`, if our role can find it out. Without the
+/// privilege SELECT, that is only possible after the first call.
 const NEXT_NUMBER: &str = "
     SELECT CASE WHEN has_sequence_privilege(c.oid, 'SELECT') AND has_schema_privilege(c.relnamespace, 'USAGE')
                 THEN format('SELECT last_value::numeric + is_called::int * %s FROM %s', s.seqincrement, c.oid::regclass)
@@ -58,8 +58,8 @@ pub(super) async fn read(tx: &mut Tx, table: &Table) -> Result<Vec<ConflictIndex
     Ok(indexes)
 }
 
-/// Notes the unique columns whose next number is already in the table. A partitioned table is left out, because
-/// the query would lock all its partitions.
+/// Notes the unique columns whose next number is already in the table. A partitioned table is left out,
+/// because the query would lock all its partitions.
 pub(crate) async fn find_taken_ids(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::Error> {
     for sequence in &table.sequences {
         let name = &table.columns[sequence.column].name;

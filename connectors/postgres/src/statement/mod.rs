@@ -122,8 +122,8 @@ fn must_keep_order(run: &Run<'_>) -> bool {
 }
 
 /// Returns whether each row needs its own INSERT. That is so if the rows set no column, if an AFTER trigger
-/// would otherwise see later rows, or if ignored rows must be examined. Rows that may refer to each other stay
-/// together in the last two cases.
+/// would otherwise see later rows, or if ignored rows must be examined. Rows that may refer to each other
+/// stay together in the last two cases.
 fn inserts_need_single_rows(run: &Run<'_>) -> bool {
     let TableChanges { table, mode, changes, .. } = run.step.table_changes;
     let is_upsert = *mode == Mode::Upsert;

@@ -1,8 +1,8 @@
 //! Lets `insert-ignore` without a key ignore every conflict except a *taken ID*, which is a number from a
 //! sequence that another row already has.
 //!
-//! ON CONFLICT covers either all indexes or those on one list of columns. If that cannot express the difference,
-//! the rows are written one at a time, and each ignored row is examined.
+//! ON CONFLICT covers either all indexes or those on one list of columns. If that cannot express the
+//! difference, the rows are written one at a time, and each ignored row is examined.
 
 use oncesink_sql::plan::Mode;
 
@@ -59,8 +59,8 @@ impl<'t> IgnoredConflicts<'t> {
         }
     }
 
-    /// Returns the command that follows an ignored row, and fails if it has got a taken ID. `insert` has no ON
-    /// CONFLICT clause, so its error names the index. If a trigger suppresses the row, its work is undone.
+    /// Returns the command that follows an ignored row, and fails if it has got a taken ID. `insert` has no
+    /// ON CONFLICT clause, so its error names the index. If a trigger suppresses the row, its work is undone.
     pub(super) fn examination(&self, table: &Table, insert: &str) -> Option<String> {
         let Self::Examined(of_ids) = self else { return None };
         let names = Vec::from_iter(of_ids.iter().map(|index| literal(&index.name))).join(", ");
@@ -75,8 +75,8 @@ impl<'t> IgnoredConflicts<'t> {
     }
 }
 
-/// Returns a condition that is false if the last ID is certainly free. It saves the second insert of an ordinary
-/// duplicate, which would cost a transaction ID and leave a dead row.
+/// Returns a condition that is false if the last ID is certainly free. It saves the second insert of an
+/// ordinary duplicate, which would cost a transaction ID and leave a dead row.
 fn may_be_taken(table: &Table, of_ids: &[&ConflictIndex]) -> String {
     let is_taken = table.sequences.iter().find_map(|sequence| {
         let name = &table.columns[sequence.column].name;

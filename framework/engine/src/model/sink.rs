@@ -230,8 +230,8 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Compares the keys that this newly opened instance has inferred for a topic with the recorded ones. If it
-    /// accepts a change, [`table_keys`](Sink::table_keys) reports the replaced key from then on.
+    /// Compares the keys that this newly opened instance has inferred for a topic with the recorded ones. If
+    /// it accepts a change, [`table_keys`](Sink::table_keys) reports the replaced key from then on.
     ///
     /// # Errors
     /// Fails if the instance must not be used.

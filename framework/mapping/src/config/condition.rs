@@ -33,7 +33,8 @@ pub(super) enum Condition {
     OneOf(Vec<AcceptedValue>),
     /// The field is present and not null, or the opposite.
     Exists(bool),
-    /// Like `Exists(true)`, in a filter that deletes or skips. A [placeholder](super::placeholder) is no value.
+    /// Like `Exists(true)`, in a filter that deletes or skips. A [placeholder](super::placeholder) is no
+    /// value.
     IsSet,
     Matches(Regex),
     /// The field is a number whose comparison with this one has one of these results.

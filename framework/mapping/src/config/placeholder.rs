@@ -1,7 +1,7 @@
 //! Recognizes the values that producers send in place of a missing one, such as Go's zero time.
 //!
-//! Where the mere presence of a field deletes or skips, a *certain* placeholder counts as absent. A *doubtful*
-//! one may also be a real value, so it makes its record bad.
+//! Where the mere presence of a field deletes or skips, a *certain* placeholder counts as absent. A
+//! *doubtful* one may also be a real value, so it makes its record bad.
 
 use super::condition::FoundField;
 use crate::convert::csv_boolean;

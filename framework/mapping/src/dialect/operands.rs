@@ -25,8 +25,8 @@ enum Clause {
 }
 
 impl SqlDialect {
-    /// Returns the names of the parameters that occur other than as a whole item of `VALUES`, a whole assigned
-    /// value or the argument of a `CAST`.
+    /// Returns the names of the parameters that occur other than as a whole item of `VALUES`, a whole
+    /// assigned value or the argument of a `CAST`.
     pub(crate) fn operands<'t>(&self, sql: &'t str) -> Vec<&'t str> {
         let tokens = Vec::from_iter(self.tokens(sql).filter(|token| !token.is_space_or_comment()));
         let is = |nth: usize, words: &[&str]| {

@@ -22,7 +22,8 @@ use crate::value::{self, ConversionError, Value};
 const DEPTH_MAX: usize = 64;
 
 impl<T: Table> Mapping<T> {
-    /// Sets `cuts`. Fails if a column would store an excluded field, or if an entry has two possible meanings.
+    /// Sets `cuts`. Fails if a column would store an excluded field, or if an entry has two possible
+    /// meanings.
     pub(super) fn choose_cut_columns(&mut self) -> Result<(), String> {
         for (index, column) in self.table.columns().iter().enumerate() {
             let entry = self.section.columns.get(&column.name);

@@ -41,7 +41,8 @@ pub struct Mapping<T> {
     pub(crate) infers_key: bool,
     /// The key that the inferred one has replaced. If it is set, a record must name the fields of its key.
     pub(crate) replaced_key: OnceLock<Vec<String>>,
-    /// Whether a record overwrites what earlier ones have stored, so that a missed removal leaves outdated data.
+    /// Whether a record overwrites what earlier ones have stored, so that a missed removal leaves outdated
+    /// data.
     pub(crate) overwrites: bool,
     pub(crate) section: TableMappingSection,
     pub(crate) merge: MergeRules,
@@ -68,7 +69,8 @@ pub struct Mapping<T> {
     /// The columns that become null if their field path leads through a null. A group is one column, or the
     /// parameters of one expression.
     pub(crate) null_groups: Vec<Range<usize>>,
-    /// The NOT NULL columns of an update whose field path can lead through a null, without the option `optional`.
+    /// The NOT NULL columns of an update whose field path can lead through a null, without the option
+    /// `optional`.
     pub(crate) unclearable: Vec<usize>,
     /// The columns that get NULL for a certain placeholder, each with whether `""` is one.
     pub(crate) placeholder_columns: Vec<(usize, bool)>,
@@ -94,7 +96,8 @@ pub struct Mapping<T> {
     pub(crate) column_paths: Vec<(usize, Vec<FieldPath>)>,
     /// Whether the fields of a row that are not read whole are examined further. The topic decides this.
     pub(crate) lists_partly_read: bool,
-    /// Whether nothing else reads the objects that the mapping flattens, so that the check of its row covers them.
+    /// Whether nothing else reads the objects that the mapping flattens, so that the check of its row covers
+    /// them.
     pub(crate) flattens_alone: bool,
     /// Whether `unknown_fields` also applies to nested fields.
     pub(crate) checks_nested_fields: bool,

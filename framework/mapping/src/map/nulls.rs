@@ -13,7 +13,8 @@ use crate::config::quoting::toml_key;
 use crate::table::column::{AcceptedValueKind, Table};
 
 impl<T: Table> Mapping<T> {
-    /// Sets `null_groups`, `unclearable` and `covered_by_optional`. The sources and the expressions must be known.
+    /// Sets `null_groups`, `unclearable` and `covered_by_optional`. The sources and the expressions must be
+    /// known.
     pub(crate) fn choose_nullable_cells(&mut self) {
         let stored = (0..self.sources.len()).filter(|column| !self.merge.is_parameter(*column));
         let (not_null, nullable): (Vec<usize>, Vec<usize>) =

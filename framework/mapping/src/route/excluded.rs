@@ -1,5 +1,5 @@
-//! Applies the option `exclude` of all mappings that take a value. No mapping rejects or collects a field that
-//! one of them excludes.
+//! Applies the option `exclude` of all mappings that take a value. No mapping rejects or collects a field
+//! that one of them excludes.
 
 use std::borrow::Cow;
 

@@ -94,11 +94,10 @@ impl<T: Table> RoutedValue<'_, '_, T> {
         let doubt = filters.find_map(|(option, filter)| Some((option, filter.doubtful_mark(self.tested)?)));
         let Some((option, (place, kind))) = doubt else { return };
 
-        let verb = if option == "delete_when" { "delete" } else { "be skipped" };
         let message = format!(
             "{option}: {place} is {kind}, which meets exists = true but may stand for no value. Test the value \
              instead: write = true for a boolean, greater_than = 0 for a number, or matches with a pattern for a \
-             string. If this value should {verb} too, write matches = '', which any string, number or boolean meets. \
+             string. To delete or skip for every string, number and boolean, write matches = ''. \
              See \"Placeholders\" in docs/guides/filtering-and-routing.md"
         );
         self.doubt.note(|| self.record.bad_record(Reason::Ambiguous, message));

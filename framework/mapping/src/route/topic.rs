@@ -626,9 +626,9 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         Ok(())
     }
 
-    /// Moves the mappings whose rows the value deletes to the front, and returns their number. They are put in
-    /// reverse order, so that child rows are deleted before their parents. For example, `[a, b, c]` becomes
-    /// `[c, a, b]` if `a` and `c` delete.
+    /// Moves the mappings whose rows the value deletes to the front, and returns their number. They are put
+    /// in reverse order, so that child rows are deleted before their parents. For example, `[a, b, c]`
+    /// becomes `[c, a, b]` if `a` and `c` delete.
     fn put_deletes_first(&mut self, input: FilterInput<'_, 'b>) -> Result<usize, RecordError> {
         let mut delete_count = 0;
         for position in 0..self.matched.len() {

@@ -30,8 +30,8 @@ use crate::map::row_fields::PartlyReadField;
 use crate::table::column::Table;
 
 impl<'b, T: Table> RowStep<'_, 'b, T> {
-    /// Searches these fields of the step's row. The first step of a value also searches around the rows. Fails
-    /// if an explicit `unknown_fields = "error"` rejects an unread field, and otherwise notes a doubt.
+    /// Searches these fields of the step's row. The first step of a value also searches around the rows.
+    /// Fails if an explicit `unknown_fields = "error"` rejects an unread field, and otherwise notes a doubt.
     #[inline]
     pub(crate) fn check_unread_fields(&self, in_row: &[PartlyReadField<'b>]) -> RecordResult {
         let input = self.input;
@@ -147,7 +147,8 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
         }
     }
 
-    /// Returns how much of the current field is read or excluded. A condition reads nothing below its own path.
+    /// Returns how much of the current field is read or excluded. A condition reads nothing below its own
+    /// path.
     fn coverage(&self) -> Coverage {
         let mut most = Coverage::None;
         for (_, mapping) in self.step.input.mappings() {

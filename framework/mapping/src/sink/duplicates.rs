@@ -1,8 +1,8 @@
 //! Refers the error for a duplicate key to the manual. It names no remedy, because the remedy for one of its
 //! causes drops or overwrites rows if it has another.
 //!
-//! The exception is a *taken ID*: a number that the database has generated for a new row, although another row
-//! has it. That says nothing about the record, so `insert-ignore` must not drop it as a duplicate.
+//! The exception is a *taken ID*: a number that the database has generated for a new row, although another
+//! row has it. That says nothing about the record, so `insert-ignore` must not drop it as a duplicate.
 
 use oncesink_engine::{Batch, Failure, Preview, Reason, Record, SinkError};
 
@@ -42,8 +42,8 @@ pub fn blame_taken_id(failure: &mut Failure) {
     }
 }
 
-/// Marks each duplicate key as a taken ID if only `insert-ignore` without a key writes its table, because that
-/// mode ignores every other conflict. `is_named` says whether a name in an error stands for a table.
+/// Marks each duplicate key as a taken ID if only `insert-ignore` without a key writes its table, because
+/// that mode ignores every other conflict. `is_named` says whether a name in an error stands for a table.
 pub fn blame_taken_ids<T: Table>(
     error: &mut SinkError,
     batch: &Batch,
@@ -124,8 +124,8 @@ impl<T: Table> TableChanges<T> {
         rejects_taken_id(&*self.table, self.mode, &self.key, column)
     }
 
-    /// Returns whether a conflict on an index of these columns is a taken ID, for a row that sets the `stored`
-    /// columns.
+    /// Returns whether a conflict on an index of these columns is a taken ID, for a row that sets the
+    /// `stored` columns.
     pub fn is_index_of_ids<'n>(&self, mut index: impl Iterator<Item = &'n str>, stored: &[usize]) -> bool {
         index.all(|name| {
             let column = self.table.columns().iter().position(|column| column.name == name);

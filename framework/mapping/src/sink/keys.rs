@@ -1,8 +1,9 @@
 //! Keeps the key by which records find their rows from changing unasked.
 //!
-//! A mapping without `key` *infers* it from its table's primary key. If that differs from the recorded key, the
-//! same record can select another row. While the old key is still unique, the records most likely still carry
-//! that one, so the sink waits. Otherwise it continues, but only with records that name the new key's fields.
+//! A mapping without `key` *infers* it from its table's primary key. If that differs from the recorded key,
+//! the same record can select another row. While the old key is still unique, the records most likely still
+//! carry that one, so the sink waits. Otherwise it continues, but only with records that name the new key's
+//! fields.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -75,8 +76,8 @@ impl<D: Database, C> TableSink<D, C> {
 }
 
 impl<T: Table> Mapping<T> {
-    /// Explains a record whose key does not fit the key columns, if these have changed. Such a record is never
-    /// skipped, because it is probably valid for the old key.
+    /// Explains a record whose key does not fit the key columns, if these have changed. Such a record is
+    /// never skipped, because it is probably valid for the old key.
     #[cold]
     pub(crate) fn blame_replaced_key(&self, bad: &mut BadRecord) {
         let Some(old) = self.replaced_key.get() else { return };

@@ -12,8 +12,8 @@ cases!(
     nulls_metadata_deletes_and_skips_have_nothing_to_read,
 );
 
-/// The table `unsaid` has no `unknown_fields` option. There, the unmapped rest of an object has another reason
-/// code, for which a record is never skipped.
+/// The table `unsaid` has no `unknown_fields` option. There, the unmapped rest of an object has another
+/// reason code, for which a record is never skipped.
 fn unmapped_rest_of_an_object_counts_as_an_unknown_field() -> Case {
     let ddl = |table: &str| format!("CREATE TABLE {table} (id integer, customer_id integer, rest json);");
     let keys = |table: &str, words: &str| {

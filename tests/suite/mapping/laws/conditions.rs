@@ -226,7 +226,8 @@ impl Trial {
         let Self { condition, role, table, .. } = self;
         let mut results = items.iter().zip(self.selected(producer, batch));
 
-        // `false`, 1970-01-01 and a blank text may be placeholders, so their mere presence must not delete or skip.
+        // `false`, 1970-01-01 and a blank text may be placeholders, so their mere presence must not delete or
+        // skip.
         let is_placeholder = |item: &Item| {
             let is_blank_text = *table == "named" && item.kind.is_none();
             (condition.contains("'value.gone'.exists = true") && item.gone == Some(false))

@@ -1,7 +1,7 @@
 //! With default settings, every value of a record reaches a row, is excluded, or makes the record bad.
 //!
-//! There are two exemptions. A condition reads the value that it tests. In a record without rows, a value that a
-//! column would store has no row to go to.
+//! There are two exemptions. A condition reads the value that it tests. In a record without rows, a value
+//! that a column would store has no row to go to.
 
 use oncesink::SinkError;
 use oncesink::internal::offline;

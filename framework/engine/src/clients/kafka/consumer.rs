@@ -459,7 +459,8 @@ impl ConsumerThread {
         }
     }
 
-    /// Sleeps until an event or a command arrives, or until a revocation is overdue or a leader must be woken.
+    /// Sleeps until an event or a command arrives, or until a revocation is overdue or a leader must be
+    /// woken.
     pub(super) fn sleep(&self) {
         let deadline = self.membership.deadline().into_iter().chain(self.validations.next_wake()).min();
         let time_left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));

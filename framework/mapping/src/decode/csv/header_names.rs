@@ -30,7 +30,8 @@ impl<'t> HeaderNames<'t> {
         (format.header != CsvHeaderPolicy::None).then_some(Self { format, sorted })
     }
 
-    /// Returns whether a decoded line may be a header. `nth` is its position, if its record has several lines.
+    /// Returns whether a decoded line may be a header. `nth` is its position, if its record has several
+    /// lines.
     #[inline]
     pub(crate) fn may_be_header(&self, record: &Record<'_>, line: &Document<'_>, nth: Option<usize>) -> bool {
         let (None, Ok(object)) = (line.schema, line.object()) else { return false };

@@ -331,8 +331,8 @@ impl<'b> RowBuilder<'b> {
         }
     }
 
-    /// Returns the value of the first source that the record has. `coalesce` decides whether a null counts if a
-    /// later source has a value.
+    /// Returns the value of the first source that the record has. `coalesce` decides whether a null counts if
+    /// a later source has a value.
     fn first_found_cell<T: Table>(
         &mut self,
         step: &RowStep<'_, 'b, T>,

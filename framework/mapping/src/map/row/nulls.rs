@@ -52,7 +52,8 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns whether a group stays as it is, because a Protobuf message on its path is not set. That can
-    /// mean a removal or no change, so the option `optional` must decide. With `true`, the cell is null already.
+    /// mean a removal or no change, so the option `optional` must decide. With `true`, the cell is null
+    /// already.
     fn keeps_for_unset_message<T: Table>(&self, step: &RowStep<'_, 'b, T>, group: &Range<usize>) -> bool {
         let mapping = step.mapping;
         let is_unset = |column: &usize| {

@@ -43,8 +43,9 @@ pub(super) fn flattened<'b>(
     current
 }
 
-/// Returns whether the joined name of a field looks like that of a field in an object which does not contain it,
-/// as `user_agent` does beside an object `user`. Its column needs a field path, or a null `user` would clear it.
+/// Returns whether the joined name of a field looks like that of a field in an object which does not contain
+/// it, as `user_agent` does beside an object `user`. Its column needs a field path, or a null `user` would
+/// clear it.
 pub(super) fn resembles_nested(
     field: &SampledField<'_>,
     all: &[SampledField<'_>],

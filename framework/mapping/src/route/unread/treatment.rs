@@ -25,7 +25,8 @@ use crate::map::projection::Coverage;
 use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
 
-/// What holds for all fields of a value. Each fact needs a pass over the value, so it is determined only once.
+/// What holds for all fields of a value. Each fact needs a pass over the value, so it is determined only
+/// once.
 pub(super) struct ValueFacts<'s, T> {
     /// Each owner, with its index and with whether the value has rows for it.
     owners: Vec<(usize, &'s Mapping<T>, bool)>,

@@ -13,8 +13,8 @@ use crate::model::store::Store;
 use crate::model::store::events::TableAccess;
 use crate::model::tables::{Tables, TargetTable, target_tables};
 
-/// Records the keys of the sink's tables, declares how it writes them, and counts their rows. `targets` has the
-/// target of each topic.
+/// Records the keys of the sink's tables, declares how it writes them, and counts their rows. `targets` has
+/// the target of each topic.
 pub(super) async fn record_table_facts<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &S,
