@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use oncesink::Isolation;
 use oncesink::handler::{Consumer, HandlerResult};
 use oncesink::mysql::SqlExecutor;
-use oncesink::sqlx::{self, PgConnection};
+use oncesink::sqlx::{self, AssertSqlSafe, PgConnection};
 use oncesink_test_support::database::Session;
 use oncesink_test_support::kafka::Kafka;
 use oncesink_test_support::mysql::MysqlServer;
@@ -39,14 +39,14 @@ const STATEMENTS: [&str; 3] = [
 
 async fn order_on_postgres(db: &mut PgConnection, product: i64) -> HandlerResult {
     for statement in STATEMENTS {
-        sqlx::query(&statement.replace('?', "$1")).bind(product).execute(&mut *db).await?;
+        sqlx::query(AssertSqlSafe(statement.replace('?', "$1"))).bind(product).execute(&mut *db).await?;
     }
     Ok(())
 }
 
 async fn order_on_mysql(db: &mut SqlExecutor, product: i64) -> HandlerResult {
     for statement in STATEMENTS {
-        sqlx::query(statement).bind(product).execute(&mut *db).await?;
+        sqlx::query(AssertSqlSafe(statement)).bind(product).execute(&mut *db).await?;
     }
     Ok(())
 }

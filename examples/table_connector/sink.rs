@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use oncesink::plan::{ConfiguredTableMappings, Preview, Table, TableSinkConfig, TopicMappings, missing_rows};
 use oncesink::sqlite::{Sqlite, Tx};
-use oncesink::{Batch, Record, Sink, SinkError, Touches, Written, async_trait, sqlx};
+use oncesink::sqlx::{self, AssertSqlSafe};
+use oncesink::{Batch, Record, Sink, SinkError, Touches, Written, async_trait};
 
 use super::statements;
 use super::table::CatalogTable;
@@ -52,7 +53,7 @@ impl Sink<Sqlite> for MappedTables {
     async fn holds_rows(&self, tx: &mut Tx, topic: &str) -> Result<bool, SinkError> {
         for table in self.tables_of(topic) {
             let any_row = format!("SELECT 1 FROM {} LIMIT 1", table.sql());
-            if sqlx::query(&any_row).fetch_optional(tx.sql()).await?.is_some() {
+            if sqlx::query(AssertSqlSafe(any_row)).fetch_optional(tx.sql()).await?.is_some() {
                 return Ok(true);
             }
         }

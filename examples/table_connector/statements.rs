@@ -1,7 +1,7 @@
 //! Turns the changes of one record into statements.
 
 use oncesink::plan::{Changes, MergeRules, Mode, RecordPosition, SelectedRows, Table, WriteTarget};
-use oncesink::sqlx::{self, SqliteConnection};
+use oncesink::sqlx::{self, AssertSqlSafe, SqliteConnection};
 
 use super::table::CatalogTable;
 use super::values;
@@ -24,7 +24,7 @@ pub(crate) async fn apply(
     if target.mode == Mode::InsertIgnore && target.key.is_empty() {
         for (group, row) in changes.in_order() {
             let insert = Statement::new(target, changes.merge(), &group.columns).insert();
-            values::bind_all(sqlx::query(&insert), group.cells(row)).execute(&mut *db).await?;
+            values::bind_all(sqlx::query(AssertSqlSafe(insert)), group.cells(row)).execute(&mut *db).await?;
         }
         return Ok(unmatched);
     }
@@ -44,7 +44,7 @@ pub(crate) async fn apply(
 
 async fn run(db: &mut SqliteConnection, sql: &str, rows: SelectedRows<'_>) -> sqlx::Result<()> {
     for nth in 0..rows.len() {
-        values::bind_all(sqlx::query(sql), rows.cells(nth)).execute(&mut *db).await?;
+        values::bind_all(sqlx::query(AssertSqlSafe(sql)), rows.cells(nth)).execute(&mut *db).await?;
     }
     Ok(())
 }
@@ -59,7 +59,11 @@ async fn missing(
 
     let mut records = Vec::new();
     for (nth, sources) in rows.sources.iter().enumerate() {
-        if values::bind_all(sqlx::query(&select), rows.cells(nth)).fetch_optional(&mut *db).await?.is_none() {
+        if values::bind_all(sqlx::query(AssertSqlSafe(select.as_str())), rows.cells(nth))
+            .fetch_optional(&mut *db)
+            .await?
+            .is_none()
+        {
             records.extend(sources);
         }
     }

@@ -158,7 +158,7 @@ fn append(out: &mut Vec<u8>, kind: u8, bytes: &[u8]) -> Result<(), ConversionErr
     Ok(())
 }
 
-type SqliteQuery<'q> = Query<'q, Sqlite, SqliteArguments<'q>>;
+type SqliteQuery<'q> = Query<'q, Sqlite, SqliteArguments>;
 
 /// Binds the cells of a row, in the order of their columns.
 pub(crate) fn bind_all<'q>(query: SqliteQuery<'q>, cells: EncodedCellIter<'q>) -> SqliteQuery<'q> {

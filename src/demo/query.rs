@@ -6,7 +6,7 @@ use std::path::Path;
 
 use futures_util::TryStreamExt;
 use oncesink::sqlx::sqlite::{SqliteRow, SqliteValueRef};
-use oncesink::sqlx::{self, Column, ConnectOptions, Connection, Row, TypeInfo, ValueRef};
+use oncesink::sqlx::{self, AssertSqlSafe, Column, ConnectOptions, Connection, Row, TypeInfo, ValueRef};
 use serde_json::{Value, json};
 
 use super::tables;
@@ -27,7 +27,8 @@ pub(super) fn run(path: &Path, sql: &str, output: ResultPrinter) -> Result<Exit,
 
     let rows = tables::runtime()?.block_on(async {
         let mut connection = tables::options(path).read_only(true).connect().await?;
-        let rows: Vec<SqliteRow> = sqlx::query(sql).fetch(&mut connection).try_collect().await?;
+        let rows: Vec<SqliteRow> =
+            sqlx::query(AssertSqlSafe(sql)).fetch(&mut connection).try_collect().await?;
         connection.close().await?;
         Ok::<_, sqlx::Error>(rows)
     });

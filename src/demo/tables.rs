@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use oncesink::sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqliteJournalMode};
-use oncesink::sqlx::{self, ConnectOptions, Connection};
+use oncesink::sqlx::{self, AssertSqlSafe, ConnectOptions, Connection};
 use tokio::runtime::Runtime;
 
 use super::workload::DemoTable;
@@ -38,7 +38,7 @@ pub(super) fn create(path: &Path, table: &str) -> Result<(), CliError> {
     let made = runtime()?.block_on(async {
         let mut connection =
             options(path).create_if_missing(true).journal_mode(SqliteJournalMode::Wal).connect().await?;
-        sqlx::raw_sql(&format!("PRAGMA application_id = {APPLICATION_ID}; {table}"))
+        sqlx::raw_sql(AssertSqlSafe(format!("PRAGMA application_id = {APPLICATION_ID}; {table}")))
             .execute(&mut connection)
             .await?;
         connection.close().await
@@ -64,7 +64,9 @@ pub(super) fn ids(path: &Path, DemoTable { name, id }: DemoTable) -> Result<Vec<
         let mut connection = options(path).connect().await?;
         sqlx::raw_sql("PRAGMA wal_checkpoint(TRUNCATE)").execute(&mut connection).await?;
 
-        let ids = sqlx::query_scalar(&format!("SELECT {id} FROM {name}")).fetch_all(&mut connection).await?;
+        let ids = sqlx::query_scalar(AssertSqlSafe(format!("SELECT {id} FROM {name}")))
+            .fetch_all(&mut connection)
+            .await?;
         connection.close().await?;
         Ok::<_, sqlx::Error>(ids)
     });
@@ -105,7 +107,8 @@ impl SqliteWatcher {
     }
 
     fn number(&mut self, sql: &str) -> Result<i64, CliError> {
-        let number = self.runtime.block_on(sqlx::query_scalar(sql).fetch_one(&mut self.reader));
+        let number =
+            self.runtime.block_on(sqlx::query_scalar(AssertSqlSafe(sql)).fetch_one(&mut self.reader));
         number.map_err(|error| CliError::preflight(format!("cannot count the rows: {error}")))
     }
 

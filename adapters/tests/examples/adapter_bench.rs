@@ -75,10 +75,10 @@ macro_rules! handlers {
 
 handlers!(own_postgres, db: oncesink::sqlx::PgConnection,
     n => oncesink::sqlx::query(ON_POSTGRES).bind(n).execute(db),
-    sql => oncesink::sqlx::Executor::execute(db, sql.as_str()));
+    sql => oncesink::sqlx::Executor::execute(db, sqlx::AssertSqlSafe(sql)));
 handlers!(own_mysql, db: SqlExecutor,
     n => oncesink::sqlx::query(ON_MYSQL).bind(n).execute(db),
-    sql => oncesink::sqlx::Executor::execute(db, sql.as_str()));
+    sql => oncesink::sqlx::Executor::execute(db, sqlx::AssertSqlSafe(sql)));
 handlers!(sqlx_postgres, tx: Transaction<'_, sqlx::Postgres>,
     n => sqlx::query(ON_POSTGRES).bind(n).execute(&mut **tx),
     sql => sqlx::raw_sql(AssertSqlSafe(sql)).execute(&mut **tx));

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncesink::sqlx;
+use oncesink::sqlx::{self, AssertSqlSafe};
 use oncesink_test_support::events::value;
 use oncesink_test_support::kafka::Kafka;
 use oncesink_test_support::postgres::{PostgresServer, Schema};
@@ -46,7 +46,11 @@ impl Outbox {
              SELECT 'order', n, 'changed', $1 FROM generate_series(1, {events}) AS n"
         );
         async move |value| {
-            sqlx::query(&insert).bind(value).execute(&mut connection).await.expect("inserting events");
+            sqlx::query(AssertSqlSafe(insert.as_str()))
+                .bind(value)
+                .execute(&mut connection)
+                .await
+                .expect("inserting events");
         }
     }
 }

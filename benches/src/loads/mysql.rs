@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use oncesink::sqlx::{self, Executor, MySqlConnection, Row};
+use oncesink::sqlx::{self, AssertSqlSafe, Executor, MySqlConnection, Row};
 use oncesink_test_support::mysql::MysqlServer;
 
 use super::{Mode, Target};
@@ -53,7 +53,7 @@ impl Target for Mysql {
              CREATE TABLE {DATABASE}.progress (last_offset bigint NOT NULL);
              INSERT INTO {DATABASE}.progress VALUES (0)"
         );
-        self.observer.execute(sqlx::raw_sql(&sql)).await.expect("making the tables");
+        self.observer.execute(sqlx::raw_sql(AssertSqlSafe(sql))).await.expect("making the tables");
     }
 
     fn section(&self) -> String {
@@ -101,12 +101,16 @@ impl Target for Mysql {
         let sql = format!(
             "SELECT CAST(COALESCE(sum(last_offset), 0) AS SIGNED) FROM {DATABASE}.kafka_offsets WHERE consumer_group = ?"
         );
-        sqlx::query_scalar(&sql).bind(group).fetch_one(&mut self.observer).await.expect("the stored offsets")
+        sqlx::query_scalar(AssertSqlSafe(sql))
+            .bind(group)
+            .fetch_one(&mut self.observer)
+            .await
+            .expect("the stored offsets")
     }
 
     async fn counted(&mut self) -> (i64, i64) {
         let sql = format!("SELECT count(DISTINCT order_id), count(*) FROM {DATABASE}.orders");
-        let row = self.observer.fetch_one(&*sql).await.expect("counting");
+        let row = self.observer.fetch_one(AssertSqlSafe(sql)).await.expect("counting");
         (row.get(0), row.get(1))
     }
 }

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use oncesink::sqlx::{self, Connection, MySqlConnection};
+use oncesink::sqlx::{self, AssertSqlSafe, Connection, MySqlConnection};
 use oncesink_test_support::database::Session;
 use oncesink_test_support::mysql::MysqlServer;
 
@@ -105,7 +105,7 @@ impl Server for Mysql {
             let mut transaction = connection.begin().await.expect("beginning a transaction");
             for rows in batch.chunks(STATEMENT_ROWS) {
                 let statement = upsert_statement(rows.len());
-                let query = rows.iter().fold(sqlx::query(&statement), |query, row| {
+                let query = rows.iter().fold(sqlx::query(AssertSqlSafe(statement.as_str())), |query, row| {
                     let query = query.bind(row.id).bind(row.date()).bind(row.status);
                     query.bind(row.amount).bind(&row.note).bind(row.date())
                 });

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use oncesink::sqlx::{self, Connection, Executor};
+use oncesink::sqlx::{self, AssertSqlSafe, Connection, Executor};
 use oncesink_test_support::database::Session;
 use oncesink_test_support::postgres::PostgresServer;
 use oncesink_test_support::production::{PartitionedTable, TableStatistics, analyze_catalogue};
@@ -164,7 +164,7 @@ impl Server for Postgres {
 
             let times =
                 Vec::from_iter(batch.iter().map(|change| FIRST_DAY + f64::from(change.day) * 86_400.0));
-            let mut query = sqlx::query(&statement);
+            let mut query = sqlx::query(AssertSqlSafe(statement.as_str()));
             for name in names {
                 query = match *name {
                     "id" => query.bind(Vec::from_iter(batch.iter().map(|change| change.id))),

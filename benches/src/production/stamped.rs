@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use oncesink::sqlx::{self, Connection, PgConnection};
+use oncesink::sqlx::{self, AssertSqlSafe, Connection, PgConnection};
 use oncesink_test_support::database::Session;
 use oncesink_test_support::kafka::{Kafka, Record};
 use oncesink_test_support::mysql::MysqlServer;
@@ -320,7 +320,8 @@ async fn upsert_on_postgres(connection: &mut PgConnection, batch: &[Change]) {
         FIELDS.join(", ")
     );
 
-    let mut query = sqlx::query(&statement).bind(Vec::from_iter(batch.iter().map(|(key, _)| key.as_str())));
+    let mut query =
+        sqlx::query(AssertSqlSafe(statement)).bind(Vec::from_iter(batch.iter().map(|(key, _)| key.as_str())));
     for nth in 0..FIELDS.len() {
         query = query.bind(Vec::from_iter(batch.iter().map(|(_, values)| values.as_ref()?[nth].as_deref())));
     }

@@ -4,7 +4,7 @@ use oncesink_engine::SinkError;
 use oncesink_sql::internal::sink::StepRow;
 use oncesink_sql::plan::capability::Class;
 use oncesink_sql::statement::{NAME, Statement};
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor, SqlSafeStr};
 
 use crate::catalog::{ColumnType, Table, committing_procedures};
 use crate::store::Tx;
@@ -22,7 +22,7 @@ pub(crate) fn text(statement: &Statement) -> String {
 /// Has the server validate a custom statement.
 pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
     let sql = text(&statement);
-    tx.sql().describe(&sql).await?;
+    tx.sql().describe(AssertSqlSafe(sql.as_str()).into_sql_str()).await?;
 
     let objects = committing_procedures(tx, &sql).await?;
     let mut table = Table { name: NAME.to_owned(), objects, ..Table::default() };

@@ -8,6 +8,7 @@ use oncesink_sql::internal::offline::TableFactory;
 use oncesink_sql::internal::sink;
 use oncesink_sql::plan::{Config, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings};
 use oncesink_sql::statement::Statement;
+use sqlx::AssertSqlSafe;
 
 use crate::catalog::{self, RequiredOperations, Table};
 use crate::equal_keys;
@@ -72,7 +73,7 @@ impl Database for Mysql {
             "SELECT CONVERT(topic USING utf8mb4), partition_id, last_offset, sink FROM {}",
             tx.names.offsets
         );
-        Ok(sqlx::query_as(&all).persistent(false).fetch_all(tx.sql()).await?)
+        Ok(sqlx::query_as(AssertSqlSafe(all)).persistent(false).fetch_all(tx.sql()).await?)
     }
 
     fn truncates(plan: &BatchChanges) -> Vec<(&Table, RecordPosition)> {
@@ -85,7 +86,7 @@ impl Database for Mysql {
 
     async fn holds_rows(tx: &mut Tx, table: &Table) -> Result<bool, SinkError> {
         let look = format!("SELECT EXISTS (SELECT 1 FROM {})", table.sql());
-        Ok(sqlx::query_scalar(&look).fetch_one(tx.sql()).await.map_err(Failure::from)?)
+        Ok(sqlx::query_scalar(AssertSqlSafe(look)).fetch_one(tx.sql()).await.map_err(Failure::from)?)
     }
 
     fn plan(mappings: &TopicMappings<Table>, batch: &Batch) -> Result<BatchChanges, SinkError> {

@@ -15,7 +15,7 @@ use oncesink_sql::internal::replica::TableObject;
 use oncesink_sql::internal::verify::{RowVisitor, TableRules, VerifiableDatabase};
 use oncesink_sql::plan::{AcceptedValueKind, Changes};
 use sqlx::mysql::MySqlRow;
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 
 use crate::catalog::{self, ColumnType, Table};
 use crate::error_numbers::ER_DBACCESS_DENIED_ERROR;
@@ -139,7 +139,7 @@ impl VerifiableDatabase for Mysql {
             table.sql(),
             items.join(", ")
         );
-        tx.sql().execute(&*create).await.map_err(|error| with_grant(error, &table.schema))?;
+        tx.sql().execute(AssertSqlSafe(create)).await.map_err(|error| with_grant(error, &table.schema))?;
 
         (table.readable, table.auto_increment) = (true, None);
         table.unique.clear();
@@ -159,11 +159,11 @@ impl VerifiableDatabase for Mysql {
     }
 
     async fn execute(tx: &mut Tx, sql: &str) -> Result<u64, Failure> {
-        Ok(tx.sql().execute(sql).await?.rows_affected())
+        Ok(tx.sql().execute(AssertSqlSafe(sql)).await?.rows_affected())
     }
 
     async fn scan(tx: &mut Tx, sql: &str, visit: &mut RowVisitor<'_>) -> Result<(), Failure> {
-        let mut rows = tx.sql().fetch(sql);
+        let mut rows = tx.sql().fetch(AssertSqlSafe(sql));
         while let Some(row) = rows.try_next().await? {
             let cells = (0..row.len()).map(|nth| row.try_get_unchecked::<Option<&[u8]>, _>(nth));
             visit(&cells.collect::<Result<Vec<_>, _>>()?);
@@ -265,7 +265,8 @@ fn index_on(table: &Table, columns: &[usize]) -> String {
 
 /// Runs a catalog query about a table. NULL becomes an empty text.
 async fn ask(tx: &mut Tx, query: &str, table: &Table) -> Result<Vec<Vec<String>>, sqlx::Error> {
-    let rows = sqlx::query(query).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await?;
+    let rows =
+        sqlx::query(AssertSqlSafe(query)).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await?;
     let texts = |row: &MySqlRow| {
         (0..row.len())
             .map(|nth| Ok(row.try_get_unchecked::<Option<String>, _>(nth)?.unwrap_or_default()))

@@ -4,7 +4,7 @@ use oncesink_engine::SinkError;
 use oncesink_sql::plan::AcceptedValueKind;
 use oncesink_sql::statement::{NAME, Statement};
 use sqlx::postgres::types::Oid;
-use sqlx::{Connection, Either, Executor, Statement as _, TypeInfo};
+use sqlx::{AssertSqlSafe, Connection, Either, Executor, SqlSafeStr, Statement as _, TypeInfo};
 
 use crate::catalog::{Table, TypeCatalog};
 use crate::parameter_types::{self, ParameterTypes};
@@ -23,7 +23,7 @@ pub(crate) struct CustomStatement {
 /// Has the server validate a custom statement and report the types of its parameters.
 pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
     let text = statement.text(placeholder);
-    let prepared = tx.sql().prepare(&text).await?;
+    let prepared = tx.sql().prepare(AssertSqlSafe(text.as_str()).into_sql_str()).await?;
     // Otherwise the driver would return a cached description after a table was altered.
     tx.sql().clear_cached_statements().await?;
     let described = prepared.parameters().and_then(Either::left).unwrap_or_default();

@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use oncesink_engine::{Class, Failure};
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 
 use crate::sink::Run;
 use crate::store::Tx;
@@ -54,12 +54,13 @@ pub(crate) fn used_by(runs: &[Run<'_>]) -> Vec<ParameterTypes> {
 pub(crate) async fn check(tx: &mut Tx, statements: &[ParameterTypes]) -> Result<(), Failure> {
     let Some(first) = statements.first() else { return Ok(()) };
 
-    let rows = tx.sql().fetch_all(query(&first.settings, statements).as_str()).await.map_err(|error| {
-        // A rollback does not deallocate the statements, so the session must not be used again.
-        let mut failure = Failure::from(error).context("checking the types of parameters");
-        failure.session_alive = false;
-        failure
-    })?;
+    let rows =
+        tx.sql().fetch_all(AssertSqlSafe(query(&first.settings, statements))).await.map_err(|error| {
+            // A rollback does not deallocate the statements, so the session must not be used again.
+            let mut failure = Failure::from(error).context("checking the types of parameters");
+            failure.session_alive = false;
+            failure
+        })?;
     let found = rows
         .iter()
         .filter(|row| !row.is_empty())

@@ -8,6 +8,7 @@ use oncesink_sql::internal::offline::TableFactory;
 use oncesink_sql::internal::sink;
 use oncesink_sql::plan::{Config, Mode, RecordPosition, TableMappingSection, TableName, TopicMappings};
 use oncesink_sql::statement::Statement;
+use sqlx::AssertSqlSafe;
 
 use crate::catalog::{self, RequiredOperations, Table};
 use crate::encode::EncodedBatch;
@@ -84,7 +85,7 @@ impl Database for Postgres {
     async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {
         let query =
             format!("SELECT topic::text, partition_id, last_offset, sink FROM {}", tx.names().offsets);
-        Ok(sqlx::query_as(&query).persistent(false).fetch_all(tx.sql()).await?)
+        Ok(sqlx::query_as(AssertSqlSafe(query)).persistent(false).fetch_all(tx.sql()).await?)
     }
 
     fn truncates(plan: &EncodedBatch) -> Vec<(&Table, RecordPosition)> {
@@ -98,7 +99,7 @@ impl Database for Postgres {
     async fn holds_rows(tx: &mut Tx, table: &Table) -> Result<bool, SinkError> {
         // Citus rejects an empty select list.
         let query = format!("SELECT EXISTS (SELECT 1 FROM {})", table.sql());
-        let has_rows = sqlx::query_scalar(&query).persistent(false).fetch_one(tx.sql()).await;
+        let has_rows = sqlx::query_scalar(AssertSqlSafe(query)).persistent(false).fetch_one(tx.sql()).await;
         let has_rows: bool = has_rows.map_err(Failure::from)?;
 
         if !has_rows && table.row_security {

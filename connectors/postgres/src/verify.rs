@@ -14,7 +14,7 @@ use oncesink_sql::internal::sink::BatchChanges;
 use oncesink_sql::internal::verify::{RowVisitor, TableRules, VerifiableDatabase};
 use oncesink_sql::plan::Changes;
 use sqlx::postgres::types::Oid;
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 
 use crate::catalog::{FINGERPRINTS, Table, TypeCatalog, omissions, read_objects, with_user_triggers};
 use crate::encode::{Attempt, EncodedBatch};
@@ -111,7 +111,7 @@ impl VerifiableDatabase for Postgres {
         // Printing a definition can lock its table, and the rollback releases that lock.
         tx.sql().execute("SAVEPOINT oncesink_catalog").await?;
         let columns = sqlx::query(COLUMNS).persistent(false).bind(table.oid).fetch_all(tx.sql()).await?;
-        let found = sqlx::query(&with_user_triggers(RULES))
+        let found = sqlx::query(AssertSqlSafe(with_user_triggers(RULES)))
             .persistent(false)
             .bind(table.oid)
             .fetch_one(tx.sql())
@@ -141,12 +141,13 @@ impl VerifiableDatabase for Postgres {
     async fn objects(tx: &mut Tx, table: &Table) -> Result<Vec<TableObject>, Failure> {
         let mut objects = read_objects(tx, table).await?;
         let enabled = if tx.is_replica() { "R" } else { "O" };
-        let writers: Vec<(String, Option<String>)> = sqlx::query_as(&with_user_triggers(WRITERS))
-            .persistent(false)
-            .bind(table.oid)
-            .bind(enabled)
-            .fetch_all(tx.sql())
-            .await?;
+        let writers: Vec<(String, Option<String>)> =
+            sqlx::query_as(AssertSqlSafe(with_user_triggers(WRITERS)))
+                .persistent(false)
+                .bind(table.oid)
+                .bind(enabled)
+                .fetch_all(tx.sql())
+                .await?;
         for (name, body) in writers {
             if body.is_none_or(|body| definition::writes_table(&body, &table.name)) {
                 objects.push(TableObject::Trigger { name });
@@ -186,12 +187,15 @@ impl VerifiableDatabase for Postgres {
         if !indexed.is_empty() {
             statements += &format!("; CREATE INDEX ON {name} ({})", quote::list(table.names(indexed)));
         }
-        tx.sql().execute(&*statements).await.map_err(with_grant)?;
+        tx.sql().execute(AssertSqlSafe(statements)).await.map_err(with_grant)?;
 
         let oid = sqlx::query_scalar("SELECT $1::text::regclass::oid").persistent(false).bind(&name);
         table.oid = oid.fetch_one(tx.sql()).await?;
-        let present =
-            sqlx::query(&FINGERPRINTS).persistent(false).bind(vec![table.oid]).fetch_one(tx.sql()).await?;
+        let present = sqlx::query(AssertSqlSafe(FINGERPRINTS.as_str()))
+            .persistent(false)
+            .bind(vec![table.oid])
+            .fetch_one(tx.sql())
+            .await?;
         table.schema = present.try_get("schema")?;
         table.name = present.try_get("name")?;
         table.fingerprint = present.try_get("fingerprint")?;
@@ -212,11 +216,11 @@ impl VerifiableDatabase for Postgres {
     }
 
     async fn execute(tx: &mut Tx, sql: &str) -> Result<u64, Failure> {
-        Ok(tx.sql().execute(sql).await?.rows_affected())
+        Ok(tx.sql().execute(AssertSqlSafe(sql)).await?.rows_affected())
     }
 
     async fn scan(tx: &mut Tx, sql: &str, visit: &mut RowVisitor<'_>) -> Result<(), Failure> {
-        let mut rows = tx.sql().fetch(sql);
+        let mut rows = tx.sql().fetch(AssertSqlSafe(sql));
         while let Some(row) = rows.try_next().await? {
             let cell = |nth| Ok(row.try_get_unchecked::<Option<&str>, _>(nth)?.map(str::as_bytes));
             visit(&(0..row.len()).map(cell).collect::<Result<Vec<_>, sqlx::Error>>()?);

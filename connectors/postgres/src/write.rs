@@ -15,7 +15,7 @@ use sqlx::encode::IsNull;
 use sqlx::error::{BoxDynError, DatabaseError};
 use sqlx::postgres::types::Oid;
 use sqlx::postgres::{PgArgumentBuffer, PgDatabaseError, PgTypeInfo, Postgres};
-use sqlx::{Encode, Executor, Row, Type};
+use sqlx::{AssertSqlSafe, Encode, Executor, Row, Type};
 
 use crate::catalog::{self, Table, TableFingerprint};
 use crate::encode::{EncodedBatch, Request};
@@ -50,7 +50,7 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &EncodedBatch) -> Re
 pub(crate) async fn lock_unaltered(tx: &mut Tx, plan: &EncodedBatch) -> Result<(), SinkError> {
     for table in plan.tables.values().filter(|table| table.may_lock) {
         let lock = format!("LOCK TABLE ONLY {} IN ROW EXCLUSIVE MODE", table.sql());
-        tx.sql().execute(&*lock).await.map_err(|error| failed("LOCK TABLE", table, error))?;
+        tx.sql().execute(AssertSqlSafe(lock)).await.map_err(|error| failed("LOCK TABLE", table, error))?;
     }
     check_unaltered(tx, plan).await.map(drop)
 }
@@ -118,7 +118,8 @@ pub(crate) fn query<'q>(
     bound: &'q BoundStatement,
     is_pooled: bool,
 ) -> sqlx::query::Query<'q, Postgres, sqlx::postgres::PgArguments> {
-    let query = sqlx::query(sql).persistent(bound.prepared == StatementReuse::Named && !is_pooled);
+    let query =
+        sqlx::query(AssertSqlSafe(sql)).persistent(bound.prepared == StatementReuse::Named && !is_pooled);
     bound.parameters.iter().fold(query, |query, parameter| query.bind(parameter))
 }
 

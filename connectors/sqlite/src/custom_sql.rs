@@ -4,7 +4,7 @@ use oncesink_engine::{Failure, SinkError};
 use oncesink_sql::internal::dialect::SQLITE;
 use oncesink_sql::plan::capability::Class;
 use oncesink_sql::statement::{NAME, Statement};
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor, SqlSafeStr};
 
 use crate::catalog::{ColumnType, Table};
 use crate::store::Tx;
@@ -18,9 +18,11 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
     let sql = text(&statement);
 
     // Nothing is bound yet, so SQLite's message cannot quote a record.
-    tx.sql().prepare(&sql).await.map_err(|error| match error.as_database_error() {
-        Some(refusal) => Failure::fatal(refusal.message()),
-        None => error.into(),
+    tx.sql().prepare(AssertSqlSafe(sql.as_str()).into_sql_str()).await.map_err(|error| {
+        match error.as_database_error() {
+            Some(refusal) => Failure::fatal(refusal.message()),
+            None => error.into(),
+        }
     })?;
 
     // Other statements get `7.0` as an integer, because as a real it would not match the text key `7`.

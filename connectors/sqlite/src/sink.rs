@@ -7,6 +7,7 @@ use oncesink_sql::internal::offline::TableFactory;
 use oncesink_sql::internal::sink;
 use oncesink_sql::plan::{Config, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings};
 use oncesink_sql::statement::Statement;
+use sqlx::AssertSqlSafe;
 
 use crate::catalog::{self, Table};
 use crate::store::Tx;
@@ -55,7 +56,7 @@ impl Database for Sqlite {
 
     async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {
         let all = format!("SELECT topic, partition_id, last_offset, sink FROM {}", tx.names.offsets);
-        Ok(sqlx::query_as(&all).persistent(false).fetch_all(tx.sql()).await?)
+        Ok(sqlx::query_as(AssertSqlSafe(all)).persistent(false).fetch_all(tx.sql()).await?)
     }
 
     fn truncates(plan: &BatchChanges) -> Vec<(&Table, RecordPosition)> {
@@ -68,7 +69,7 @@ impl Database for Sqlite {
 
     async fn holds_rows(tx: &mut Tx, table: &Table) -> Result<bool, SinkError> {
         let look = format!("SELECT EXISTS (SELECT 1 FROM {})", table.sql());
-        Ok(sqlx::query_scalar(&look).fetch_one(tx.sql()).await.map_err(Failure::from)?)
+        Ok(sqlx::query_scalar(AssertSqlSafe(look)).fetch_one(tx.sql()).await.map_err(Failure::from)?)
     }
 
     fn plan(mappings: &TopicMappings<Table>, batch: &Batch) -> Result<BatchChanges, SinkError> {

@@ -12,7 +12,7 @@ use oncesink_sql::internal::dialect::SQLITE;
 use oncesink_sql::internal::replica::TableObject;
 use oncesink_sql::internal::verify::{RowVisitor, TableRules, VerifiableDatabase};
 use oncesink_sql::plan::{AcceptedValueKind, Changes, quote};
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 
 use crate::catalog::{ColumnType, Table, read_objects};
 use crate::sink::{BatchChanges, Sqlite};
@@ -122,7 +122,7 @@ impl VerifiableDatabase for Sqlite {
             statements +=
                 &format!("; CREATE INDEX temp.{name}_key ON {name} ({})", quote::list(table.names(indexed)));
         }
-        tx.sql().execute(&*statements).await?;
+        tx.sql().execute(AssertSqlSafe(statements)).await?;
         (table.name, table.is_temporary) = (name.to_owned(), true);
         table.schema_version = crate::catalog::schema_version(tx).await?;
         Ok(table)
@@ -139,11 +139,11 @@ impl VerifiableDatabase for Sqlite {
     }
 
     async fn execute(tx: &mut Tx, sql: &str) -> Result<u64, Failure> {
-        Ok(tx.sql().execute(sql).await?.rows_affected())
+        Ok(tx.sql().execute(AssertSqlSafe(sql)).await?.rows_affected())
     }
 
     async fn scan(tx: &mut Tx, sql: &str, visit: &mut RowVisitor<'_>) -> Result<(), Failure> {
-        let mut rows = tx.sql().fetch(sql);
+        let mut rows = tx.sql().fetch(AssertSqlSafe(sql));
         while let Some(row) = rows.try_next().await? {
             let cells = (0..row.len()).map(|nth| row.try_get_unchecked::<Option<&[u8]>, _>(nth));
             visit(&cells.collect::<Result<Vec<_>, _>>()?);

@@ -8,7 +8,7 @@ use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
 use oncesink_sql::internal::sink::{Findings, MissingRow, Operation, Run, Search, Step, StepRow};
 use oncesink_sql::plan::{Mode, Table as _, TopicMappings};
 use sqlx::sqlite::SqliteArguments;
-use sqlx::{Arguments, Executor, Row};
+use sqlx::{Arguments, AssertSqlSafe, Executor, Row};
 
 use crate::catalog::{self, Table};
 use crate::custom_sql;
@@ -214,8 +214,9 @@ impl StepWriter<'_> {
             let size = self.rows_of_next(rows.len(), columns.len())?;
             let Some(sql) = text(size) else { break };
             while let Some(chunk) = rows.split_off(..size) {
-                let done =
-                    sqlx::query_with(&sql, self.arguments(chunk, columns)?).execute(self.tx.sql()).await;
+                let done = sqlx::query_with(AssertSqlSafe(sql.as_str()), self.arguments(chunk, columns)?)
+                    .execute(self.tx.sql())
+                    .await;
                 changed += done.map_err(|error| self.failed(error))?.rows_affected();
             }
         }
@@ -229,7 +230,9 @@ impl StepWriter<'_> {
         while !rows.is_empty() {
             let (chunk, rest) = rows.split_at(self.rows_of_next(rows.len(), key.len())?);
             let sql = statement::missing(table, key, chunk.len());
-            let found = sqlx::query_with(&sql, self.arguments(chunk, key)?).fetch_all(self.tx.sql()).await;
+            let found = sqlx::query_with(AssertSqlSafe(sql), self.arguments(chunk, key)?)
+                .fetch_all(self.tx.sql())
+                .await;
             for position in found.map_err(|error| self.failed(error))? {
                 absent.push(chunk[usize::from(position.try_get::<u16, _>(0)?)]);
             }
@@ -250,11 +253,7 @@ impl StepWriter<'_> {
         }
     }
 
-    fn arguments<'p>(
-        &self,
-        rows: &[StepRow<'p>],
-        columns: &[usize],
-    ) -> Result<SqliteArguments<'p>, SinkError> {
+    fn arguments(&self, rows: &[StepRow<'_>], columns: &[usize]) -> Result<SqliteArguments, SinkError> {
         let mut arguments = SqliteArguments::default();
         arguments.reserve(rows.len() * columns.len(), 0);
         for row in rows {

@@ -5,6 +5,7 @@ use oncesink_engine::internal::custom_sink;
 use oncesink_engine::relay::OUTBOX;
 use serde::Serialize;
 use serde_json::Map;
+use sqlx::AssertSqlSafe;
 
 use super::context::QUALIFIED_OUTBOX;
 use super::driver::DriverDatabase;
@@ -121,7 +122,11 @@ fn insert_statement(parameters: &[&str]) -> String {
 impl OutboxConnection for sqlx::PgConnection {
     async fn insert_event(&mut self, values: &[&str]) -> sqlx::Result<()> {
         let insert = insert_statement(&["$1", "$2", "$3", "$4", "$5::jsonb"][..values.len()]);
-        values.iter().fold(sqlx::query(&insert), |query, value| query.bind(*value)).execute(self).await?;
+        values
+            .iter()
+            .fold(sqlx::query(AssertSqlSafe(insert)), |query, value| query.bind(*value))
+            .execute(self)
+            .await?;
         Ok(())
     }
 }
@@ -131,7 +136,11 @@ impl OutboxConnection for sqlx::PgConnection {
 impl OutboxConnection for crate::mysql::SqlExecutor {
     async fn insert_event(&mut self, values: &[&str]) -> sqlx::Result<()> {
         let insert = insert_statement(&["?"; COLUMNS.len()][..values.len()]);
-        values.iter().fold(sqlx::query(&insert), |query, value| query.bind(*value)).execute(self).await?;
+        values
+            .iter()
+            .fold(sqlx::query(AssertSqlSafe(insert)), |query, value| query.bind(*value))
+            .execute(self)
+            .await?;
         Ok(())
     }
 }

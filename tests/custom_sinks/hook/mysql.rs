@@ -4,7 +4,7 @@
 //! the hook.
 
 use oncesink::mysql::{Mysql, Tx};
-use oncesink::sqlx::{self, Executor, MySql, QueryBuilder};
+use oncesink::sqlx::{self, AssertSqlSafe, Executor, MySql, QueryBuilder};
 use oncesink::{Batch, Failure, Sink, SinkError, Written, async_trait};
 
 use super::bookings::{BookingColumns, Config};
@@ -43,7 +43,7 @@ impl Sink<Mysql> for Bookings {
             insert.build().execute(tx.sql()).await?;
         }
 
-        let hook = tx.sql().execute(&*self.0.statement(&booked)).await;
+        let hook = tx.sql().execute(AssertSqlSafe(self.0.statement(&booked))).await;
         if !self.0.ignore_errors {
             hook.map_err(|error| {
                 Failure::from(error).context("the hook of the connector \"bookings-mysql\"")

@@ -1,7 +1,7 @@
 //! The bookings sink for Postgres.
 
 use oncesink::postgres::{Postgres, Tx};
-use oncesink::sqlx::{self, Executor};
+use oncesink::sqlx::{self, AssertSqlSafe, Executor};
 use oncesink::{Batch, Class, Failure, Sink, SinkError, Written, async_trait};
 
 use super::bookings::{BookingColumns, Config};
@@ -32,7 +32,7 @@ impl Sink<Postgres> for Bookings {
         let rows = "INSERT INTO bookings SELECT * FROM UNNEST($1::bigint[], $2::bigint[])";
         sqlx::query(rows).bind(&booked.accounts).bind(&booked.cents).execute(tx.sql()).await?;
 
-        let hook = tx.sql().execute(&*self.0.statement(&booked)).await;
+        let hook = tx.sql().execute(AssertSqlSafe(self.0.statement(&booked))).await;
         if !self.0.ignore_errors {
             hook.map_err(classify_hook_error)?;
         }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use oncesink::sqlx::sqlite::SqliteConnectOptions;
-use oncesink::sqlx::{ConnectOptions, Executor};
+use oncesink::sqlx::{AssertSqlSafe, ConnectOptions, Executor};
 use oncesink_test_support::kafka::Record;
 
 use super::fixture::{CommandPipeline, PARTITIONS, RECORDS, run};
@@ -103,7 +103,7 @@ async fn rows_are_shown_on_sqlite() {
     let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("{}.db", fixture.topic));
     let mut file =
         SqliteConnectOptions::new().filename(&path).create_if_missing(true).connect().await.unwrap();
-    file.execute(format!("CREATE TABLE {} (n integer)", fixture.topic).as_str()).await.unwrap();
+    file.execute(AssertSqlSafe(format!("CREATE TABLE {} (n integer)", fixture.topic))).await.unwrap();
 
     let target = format!("kind = \"sqlite\", url = \"sqlite://{}\"", path.display());
     let config = fixture.file();

@@ -8,6 +8,7 @@ use oncesink::config::OnBadRecord;
 use oncesink::handler::standard::reject;
 use oncesink::handler::{Consumer, HandlerDatabase, HandlerResult};
 use oncesink::postgres::{Postgres, PostgresConfig, Tx};
+use oncesink::sqlx::AssertSqlSafe;
 use oncesink::{Batch, Failure, Sink, SinkError, SinkSettings, SinkTask, Written, async_trait, sqlx};
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
@@ -37,11 +38,11 @@ macro_rules! databases {
         #[async_trait]
         impl Sql for $connection {
             async fn number(&mut self, sql: &str) -> sqlx::Result<i64> {
-                sqlx::query_scalar(sql).fetch_one(self).await
+                sqlx::query_scalar(AssertSqlSafe(sql)).fetch_one(self).await
             }
 
             async fn run(&mut self, sql: &str) -> sqlx::Result<()> {
-                sqlx::Executor::execute(self, sql).await.map(drop)
+                sqlx::Executor::execute(self, AssertSqlSafe(sql)).await.map(drop)
             }
 
             async fn bind(&mut self, parameters: usize) -> sqlx::Result<()> {

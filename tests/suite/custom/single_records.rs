@@ -7,6 +7,7 @@ use std::time::Duration;
 use oncesink::config::OnBadRecord;
 use oncesink::mysql::{Mysql, MysqlConfig};
 use oncesink::postgres::{Postgres, PostgresConfig};
+use oncesink::sqlx::AssertSqlSafe;
 use oncesink::{Batch, Sink, SinkError, SinkSettings, SinkTask, Written, async_trait, sqlx};
 use oncesink_test_support::Servers;
 use oncesink_test_support::database::Database;
@@ -103,7 +104,8 @@ impl Sink<Mysql> for TenantSink {
         for record in batch.records() {
             let table: String = record.json()?;
             let insert = format!("INSERT INTO {table} VALUES (?)");
-            let Err(error) = sqlx::query(&insert).bind(record.offset()).execute(tx.sql()).await else {
+            let Err(error) = sqlx::query(AssertSqlSafe(insert)).bind(record.offset()).execute(tx.sql()).await
+            else {
                 continue;
             };
 

@@ -1,6 +1,6 @@
 //! The traits through which one test runs on several databases.
 
-use oncesink::sqlx::{Executor, PgConnection};
+use oncesink::sqlx::{AssertSqlSafe, Executor, PgConnection};
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::proxy::{Action, Point};
@@ -232,7 +232,7 @@ impl TestDatabaseServer for Schema {
     }
 
     async fn run(session: &mut PgConnection, sql: &str) {
-        session.execute(sql).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
+        session.execute(AssertSqlSafe(sql)).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
     }
 
     async fn transactions(&self, group: &str) -> Vec<OpenTransaction> {

@@ -1,7 +1,7 @@
 //! A test database on MySQL, whose sessions accept the SQL syntax that the tests use.
 
 use oncesink::sqlx::mysql::{MySqlPoolOptions, MySqlRow};
-use oncesink::sqlx::{self, Executor, MySqlConnection, MySqlPool, Row};
+use oncesink::sqlx::{self, AssertSqlSafe, Executor, MySqlConnection, MySqlPool, Row};
 use oncesink_test_support::Servers;
 use oncesink_test_support::mysql::{Database, Mysql as Server, Transaction, fetch_rows};
 use oncesink_test_support::proxy::{Action, Point};
@@ -72,7 +72,9 @@ impl TestDatabaseServer for Mysql {
     async fn execute_unguarded(&self, sql: &str) {
         let mut root = self.database.root().await;
         let sql = format!("{SESSION_SETTINGS}; SET @unguarded = 1; BEGIN; {sql}; COMMIT");
-        root.execute(sqlx::raw_sql(&sql)).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
+        root.execute(sqlx::raw_sql(AssertSqlSafe(sql.as_str())))
+            .await
+            .unwrap_or_else(|error| panic!("{sql}: {error}"));
     }
 
     fn after_insert(name: &str, table: &str, condition: &str, statements: &str) -> String {
@@ -112,17 +114,19 @@ impl TestDatabaseServer for Mysql {
         let mut root = self.database.root().await;
         let sql =
             format!("SELECT CAST(id AS SIGNED) FROM information_schema.processlist WHERE user = '{account}'");
-        let sessions: Vec<i64> =
-            sqlx::query_scalar(&sql).fetch_all(&mut root).await.expect("the sessions of an account");
+        let sessions: Vec<i64> = sqlx::query_scalar(AssertSqlSafe(sql))
+            .fetch_all(&mut root)
+            .await
+            .expect("the sessions of an account");
         for session in sessions {
             // This fails harmlessly if the session has already ended.
-            let _ = root.execute(sqlx::raw_sql(&format!("KILL {session}"))).await;
+            let _ = root.execute(sqlx::raw_sql(AssertSqlSafe(format!("KILL {session}")))).await;
         }
     }
 
     async fn dump(&self, table: &str) -> Vec<String> {
         let sql = format!("SELECT * FROM {table}");
-        let rows = self.pool.fetch_all(sqlx::raw_sql(&sql)).await.expect("the rows of a table");
+        let rows = self.pool.fetch_all(sqlx::raw_sql(AssertSqlSafe(sql))).await.expect("the rows of a table");
         let cell = |row: &MySqlRow, column: usize| {
             let bytes = row.get_unchecked::<Option<Vec<u8>>, _>(column).unwrap_or_default();
             String::from_utf8_lossy(&bytes).into_owned()
@@ -137,7 +141,10 @@ impl TestDatabaseServer for Mysql {
     }
 
     async fn run(session: &mut MySqlConnection, sql: &str) {
-        session.execute(sqlx::raw_sql(sql)).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
+        session
+            .execute(sqlx::raw_sql(AssertSqlSafe(sql)))
+            .await
+            .unwrap_or_else(|error| panic!("{sql}: {error}"));
     }
 
     /// The account identifies the group, because each test has its own. The test's own sessions leave no
@@ -182,7 +189,7 @@ impl Mysql {
             "SELECT count(*) FROM information_schema.processlist WHERE user = '{account}' AND {condition}"
         );
         let mut root = self.database.root().await;
-        let row = root.fetch_one(sqlx::raw_sql(&sql)).await.expect("the server's sessions");
+        let row = root.fetch_one(sqlx::raw_sql(AssertSqlSafe(sql))).await.expect("the server's sessions");
         text(&row).parse().expect("a number")
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use sqlx::mysql::{MySqlConnection, MySqlPool, MySqlPoolOptions};
 use sqlx::postgres::{PgConnection, PgPool, PgPoolOptions};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqlitePool, SqlitePoolOptions};
-use sqlx::{Column, ConnectOptions, Connection, Executor, Row, TypeInfo};
+use sqlx::{AssertSqlSafe, Column, ConnectOptions, Connection, Executor, Row, TypeInfo};
 
 /// How long a query waits for a connection or for a file lock.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
@@ -61,7 +61,7 @@ impl Database {
     /// # Errors
     /// Returns the driver's error.
     pub async fn try_execute(&self, sql: &str) -> sqlx::Result<()> {
-        with_pool!(self, pool => pool.execute(sqlx::raw_sql(sql)).await.map(drop))
+        with_pool!(self, pool => pool.execute(sqlx::raw_sql(AssertSqlSafe(sql))).await.map(drop))
     }
 
     /// Returns the first column of each row.
@@ -80,7 +80,7 @@ impl Database {
     /// Returns the driver's error.
     pub async fn try_table<const N: usize>(&self, sql: &str) -> sqlx::Result<Vec<[i64; N]>> {
         with_pool!(self, pool => {
-            let rows = sqlx::query(sql).fetch_all(pool).await?;
+            let rows = sqlx::query(AssertSqlSafe(sql)).fetch_all(pool).await?;
             rows.iter().map(|row| {
                 let mut values = [0; N];
                 for (index, value) in values.iter_mut().enumerate() {
@@ -94,7 +94,7 @@ impl Database {
 
     /// Returns the first column as lines for a report, or the error text if the query fails.
     pub async fn lines(&self, sql: &str) -> Vec<String> {
-        let lines = with_pool!(self, pool => sqlx::query_scalar(sql).fetch_all(pool).await);
+        let lines = with_pool!(self, pool => sqlx::query_scalar(AssertSqlSafe(sql)).fetch_all(pool).await);
         lines.unwrap_or_else(|error| vec![error.to_string()])
     }
 }
@@ -136,9 +136,11 @@ impl Session {
     /// Returns the driver's error.
     pub async fn execute(&mut self, sql: &str) -> sqlx::Result<()> {
         match self {
-            Self::Postgres(connection) => connection.execute(sqlx::raw_sql(sql)).await.map(drop),
-            Self::Mysql(connection) => connection.execute(sqlx::raw_sql(sql)).await.map(drop),
-            Self::Sqlite(connection) => connection.execute(sqlx::raw_sql(sql)).await.map(drop),
+            Self::Postgres(connection) => {
+                connection.execute(sqlx::raw_sql(AssertSqlSafe(sql))).await.map(drop)
+            }
+            Self::Mysql(connection) => connection.execute(sqlx::raw_sql(AssertSqlSafe(sql))).await.map(drop),
+            Self::Sqlite(connection) => connection.execute(sqlx::raw_sql(AssertSqlSafe(sql))).await.map(drop),
         }
     }
 
@@ -148,7 +150,8 @@ impl Session {
         macro_rules! rows {
             ($connection:expr, |$row:ident, $at:ident, $kind:pat_param| $value:expr) => {{
                 // The statement is not prepared, so that the servers send text.
-                let rows = $connection.fetch_all(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+                let rows =
+                    $connection.fetch_all(AssertSqlSafe(sql)).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
                 let printed = rows.iter().map(|$row| {
                     let kinds = $row.columns().iter().map(|column| column.type_info().name());
                     kinds.enumerate().map(|($at, $kind)| $value).collect()

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
-use sqlx::{ConnectOptions, Executor, Row, Sqlite as Database, SqliteConnection, Type};
+use sqlx::{AssertSqlSafe, ConnectOptions, Executor, Row, Sqlite as Database, SqliteConnection, Type};
 
 use crate::database::TIMEOUT;
 use crate::workdir::Workdir;
@@ -69,7 +69,7 @@ impl File {
     /// Runs one or more statements, separated by semicolons.
     pub async fn execute(&self, sql: &str) {
         let mut connection = self.connection().await;
-        connection.execute(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+        connection.execute(AssertSqlSafe(sql)).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
         close(connection).await;
     }
 
@@ -98,7 +98,7 @@ impl File {
     /// Returns all rows of a query.
     pub async fn rows(&self, sql: &str) -> Vec<SqliteRow> {
         let mut connection = self.connection().await;
-        let rows = connection.fetch_all(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+        let rows = connection.fetch_all(AssertSqlSafe(sql)).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
         close(connection).await;
         rows
     }

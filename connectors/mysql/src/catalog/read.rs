@@ -8,7 +8,7 @@ use oncesink_engine::{Failure, SinkError};
 use oncesink_sql::internal::sink::NewRowRules;
 use oncesink_sql::plan::{self, AcceptedValueKind, Column, Mode, TableMappingSection, TableName};
 use sqlx::mysql::MySqlRow;
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row, SqlSafeStr};
 
 use super::kind::CatalogColumnType;
 use super::nontransactional::{self, SqlOperation};
@@ -174,7 +174,7 @@ pub(crate) async fn read(
 /// Returns the output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter.
 async fn definition(tx: &mut Tx, table: &Table) -> Result<String, sqlx::Error> {
     let show = format!("SHOW CREATE TABLE {}", table.sql());
-    let row = tx.sql().fetch_one(show.as_str()).await?;
+    let row = tx.sql().fetch_one(AssertSqlSafe(show)).await?;
     Ok(without_counter(row.try_get_unchecked(1)?))
 }
 
@@ -408,7 +408,7 @@ async fn refuse_forbidden(
     .collect();
     if needs.delete && lacking.is_empty() {
         let look = format!("DELETE FROM {} WHERE 1 = 0", table.sql());
-        match tx.sql().prepare(&look).await {
+        match tx.sql().prepare(AssertSqlSafe(look.as_str()).into_sql_str()).await {
             Ok(_) => {}
             Err(error) if is_denied(&error) => lacking.push("DELETE"),
             Err(error) => return Err(error.into()),

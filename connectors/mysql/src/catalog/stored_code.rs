@@ -4,7 +4,7 @@
 //! string then seems to end it, and the code behind it looks like another string. SHOW CREATE keeps them.
 
 use sqlx::mysql::MySqlDatabaseError;
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 
 use crate::error_numbers::{ER_SP_DOES_NOT_EXIST, ER_TRG_DOES_NOT_EXIST};
 use crate::quote;
@@ -34,7 +34,7 @@ pub(super) async fn create_statement(
     name: &str,
 ) -> Result<Option<String>, sqlx::Error> {
     let show = format!("SHOW CREATE {kind} {}.{}", quote::identifier(schema), quote::identifier(name));
-    let row = match tx.sql().fetch_one(&*show).await {
+    let row = match tx.sql().fetch_one(AssertSqlSafe(show)).await {
         Err(error) if is_dropped(&error) => return Ok(None),
         row => row?,
     };

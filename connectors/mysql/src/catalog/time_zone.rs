@@ -7,7 +7,7 @@ use oncesink_sql::internal::definition;
 use oncesink_sql::internal::dialect::MYSQL;
 use oncesink_sql::internal::replica::TableObject;
 use oncesink_sql::internal::time_zone::{Computation, SessionZone};
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 
 use super::omissions::Omissions;
 use super::{ColumnType, Table};
@@ -50,7 +50,7 @@ async fn require_same_rules(tx: &mut Tx, zone: &SessionZone) -> Result<(), Failu
     });
     let query =
         format!("SELECT CONCAT(YEAR(FROM_UNIXTIME(COALESCE({}))))", Vec::from_iter(differences).join(", "));
-    let year: Option<String> = tx.sql().fetch_one(&*query).await?.try_get_unchecked(0)?;
+    let year: Option<String> = tx.sql().fetch_one(AssertSqlSafe(query)).await?.try_get_unchecked(0)?;
     let Some(year) = year else { return Ok(()) };
     Err(Failure::fatal(format!(
         "the server and this host have different rules for the time zone {} in {year}, so TIMESTAMP values \

@@ -5,7 +5,7 @@ use oncesink_sql::internal::dialect::MYSQL;
 use oncesink_sql::internal::sink::{Trigger, TriggerForms};
 use oncesink_sql::plan::TableMappingSection;
 use sqlx::mysql::MySqlRow;
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 
 use super::Table;
 use super::objects::sees_triggers;
@@ -54,7 +54,7 @@ impl CatalogTrigger {
         schema: &str,
         table: &str,
     ) -> Result<Vec<Self>, sqlx::Error> {
-        let rows = tx.sql().fetch_all(&*Self::query(schema, table)).await?;
+        let rows = tx.sql().fetch_all(AssertSqlSafe(Self::query(schema, table))).await?;
 
         let mut triggers = Vec::new();
         for mut trigger in Self::from_rows(&rows)? {

@@ -8,7 +8,7 @@ use oncesink_engine::store::operator_rules::StoreCheckReport;
 use oncesink_sql::internal::bookkeeping::{self, needed};
 use oncesink_sql::internal::offsets::{self, OwnTableNames};
 use oncesink_sql::internal::url_parameters::unused_note;
-use sqlx::{Executor, MySqlConnection};
+use sqlx::{AssertSqlSafe, Executor, MySqlConnection};
 
 use super::control_transaction::ControlTransaction;
 use super::storage::storage;
@@ -175,7 +175,7 @@ pub(super) async fn lacking(
             _ => format!("UPDATE {table} SET consumer_group = consumer_group WHERE 1 = 0"),
         };
 
-        match connection.execute(&*query).await {
+        match connection.execute(AssertSqlSafe(query)).await {
             Ok(_) => {}
             Err(error) => match classify::number(&error) {
                 Some(

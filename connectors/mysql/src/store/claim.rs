@@ -13,7 +13,7 @@ use oncesink_engine::store::claim_rules::{self, RowLockedForClaim};
 use oncesink_engine::store::{Claim, Fence, Identity, Wanted};
 use oncesink_engine::{Failure, TopicPartition};
 use sqlx::mysql::MySqlRow;
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 use uuid::Uuid;
 
 use super::control_transaction::ControlTransaction;
@@ -113,7 +113,7 @@ async fn absent(
             store.names.offsets
         );
 
-        let rows = control.sql().fetch_all(&*statement).await?;
+        let rows = control.sql().fetch_all(AssertSqlSafe(statement)).await?;
         let recorded = by_partition(&rows, |row| {
             let recorded: (Option<i32>, Option<String>) = (row.try_get_unchecked(2)?, maybe_text(row, 3)?);
             Ok(recorded)
@@ -168,7 +168,7 @@ async fn lock_free(
             store.names.offsets,
             literal(&identity.group)
         );
-        let rows = control.sql().fetch_all(&*statement).await?;
+        let rows = control.sql().fetch_all(AssertSqlSafe(statement)).await?;
         locked.extend(by_partition(&rows, read)?);
     }
     Ok(locked)
@@ -188,7 +188,7 @@ async fn lock_one(
         literal(&wanted.topic),
         wanted.partition
     );
-    let row = control.sql().fetch_optional(&*statement).await?;
+    let row = control.sql().fetch_optional(AssertSqlSafe(statement)).await?;
     row.iter().map(|row| Ok((place(row)?, read(row)?))).collect()
 }
 
@@ -233,7 +233,7 @@ async fn write_fences(
             list(new_fences.iter().map(|(want, _)| want.place.partition))
         );
 
-        raised += sqlx::query(&statement)
+        raised += sqlx::query(AssertSqlSafe(statement))
             .persistent(false)
             .bind(&*identity.cluster_id)
             .bind(&*first.topic.id)

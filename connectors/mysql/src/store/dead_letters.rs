@@ -69,7 +69,7 @@ pub(super) const ON_DUPLICATE: &str = " ON DUPLICATE KEY UPDATE
              status = 'new'";
 
 async fn upsert(tx: &mut Tx, group: &str, table: &str, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
-    let mut insert: QueryBuilder<'_, MySql> = QueryBuilder::new(insert_into(&tx.names));
+    let mut insert: QueryBuilder<MySql> = QueryBuilder::new(insert_into(&tx.names));
     insert.push_values(letters, |mut row, letter| {
         row.push_bind(group.as_bytes())
             .push_bind(letter.topic_partition().topic.as_bytes())

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use oncesink_engine::{Failure, TopicPartition};
 use oncesink_sql::internal::pool::Purpose;
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 use tracing::{debug, warn};
 
 use super::Mysql;
@@ -98,7 +98,7 @@ async fn uncommitted(
     let text = format!(
         "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; START TRANSACTION; {query}; COMMIT; START TRANSACTION; {query}; COMMIT"
     );
-    let rows = session.connection.fetch_all(&*text).await?;
+    let rows = session.connection.fetch_all(AssertSqlSafe(text)).await?;
     let [seen, committed] = rows.as_slice() else { return Ok(None) };
     let (seen, committed) = (maybe_text(seen, 0)?, maybe_text(committed, 0)?);
     Ok(seen.filter(|seen| Some(seen) != committed.as_ref()))
@@ -114,7 +114,7 @@ async fn end(store: &Mysql, session: &mut Session, name: &str) -> Result<bool, F
 
     // The server must look the session up itself. A proxy such as ProxySQL would take a literal number for one
     // of its own sessions, and a number could also be reused after a failover.
-    match session.connection.execute(&*format!("KILL IS_USED_LOCK('{name}')")).await {
+    match session.connection.execute(AssertSqlSafe(format!("KILL IS_USED_LOCK('{name}')"))).await {
         Ok(_) => {
             store.count_terminated();
             Ok(true)

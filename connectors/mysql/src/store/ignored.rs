@@ -15,7 +15,7 @@ use oncesink_engine::internal::SuspectedCause;
 use oncesink_engine::{Class, DataError, Failure, Reason};
 use sqlx::error::{DatabaseError, ErrorKind};
 use sqlx::mysql::MySqlRow;
-use sqlx::{Executor, MySqlConnection, Row};
+use sqlx::{AssertSqlSafe, Executor, MySqlConnection, Row};
 
 use super::classify;
 use crate::error_numbers::{
@@ -55,7 +55,7 @@ pub(super) async fn keep_warnings(connection: &mut MySqlConnection) -> Result<()
 /// Returns the first hidden error of the last statement, other than a duplicate key. Lost warnings are an
 /// error too.
 pub(super) async fn check_warnings(connection: &mut MySqlConnection) -> Result<(), sqlx::Error> {
-    let rows = connection.fetch_all(&*format!("{COUNT_WARNINGS}; {WARNINGS}")).await?;
+    let rows = connection.fetch_all(AssertSqlSafe(format!("{COUNT_WARNINGS}; {WARNINGS}"))).await?;
     let (count, warnings) = rows.split_at_checked(1).ok_or(sqlx::Error::RowNotFound)?;
     find_hidden(count, warnings)
 }

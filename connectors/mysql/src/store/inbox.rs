@@ -5,7 +5,7 @@ use oncesink_engine::inbox::EventIdEntry;
 use oncesink_sql::internal::offsets::OwnTableNames;
 use oncesink_sql::internal::offsets::inbox::{COLUMNS, InboxSql, PRIVILEGES, TABLE};
 use oncesink_sql::internal::offsets::optional_table::OptionalTable;
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 use super::control_transaction::ControlTransaction;
 use super::names::literal;
@@ -61,7 +61,7 @@ pub(super) async fn insert(
     let mut took = 0;
     for insert in insert_statements(store, tx.server(), rows) {
         let insert = tx.server().in_utc(insert);
-        took += tx.connection().execute(&*insert).await?.rows_affected();
+        took += tx.connection().execute(AssertSqlSafe(insert)).await?.rows_affected();
     }
     Ok(took)
 }

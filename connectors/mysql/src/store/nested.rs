@@ -2,7 +2,7 @@
 
 use std::ops::{Deref, DerefMut};
 
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 use super::sql::SqlExecutor;
 
@@ -24,7 +24,7 @@ impl SqlExecutor {
     /// Fails if the savepoint cannot be set.
     pub async fn begin(&mut self) -> Result<NestedTransaction<'_>, sqlx::Error> {
         let savepoint = format!("oncesink_nested_{}", self.nested_depth);
-        self.execute(&*format!("SAVEPOINT {savepoint}")).await?;
+        self.execute(AssertSqlSafe(format!("SAVEPOINT {savepoint}"))).await?;
         self.nested_depth += 1;
         Ok(NestedTransaction { executor: self, savepoint, is_open: true })
     }
@@ -48,7 +48,7 @@ impl NestedTransaction<'_> {
     }
 
     async fn end(mut self, command: &str) -> Result<(), sqlx::Error> {
-        self.executor.execute(&*format!("{command} SAVEPOINT {}", self.savepoint)).await?;
+        self.executor.execute(AssertSqlSafe(format!("{command} SAVEPOINT {}", self.savepoint))).await?;
         self.is_open = false;
         Ok(())
     }

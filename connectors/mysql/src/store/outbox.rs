@@ -11,7 +11,7 @@ use oncesink_sql::internal::outbox::{
     OutboxColumn, OutboxDescription, OutboxStore, OutboxTable, OutboxTemplates, TriggerFilledOutbox,
 };
 use sqlx::mysql::MySqlRow;
-use sqlx::{Executor, Row as _};
+use sqlx::{AssertSqlSafe, Executor, Row as _};
 use uuid::Uuid;
 
 use super::names::{literal, quote};
@@ -65,7 +65,7 @@ impl OutboxStore for Mysql {
     }
 
     async fn query(tx: &mut Tx, sql: &str) -> Result<Vec<ResultRow>, Failure> {
-        Ok(tx.connection().fetch_all(sql).await?.iter().map(row).collect::<Result<_, _>>()?)
+        Ok(tx.connection().fetch_all(AssertSqlSafe(sql)).await?.iter().map(row).collect::<Result<_, _>>()?)
     }
 
     async fn account(tx: &mut Tx) -> Result<String, Failure> {
@@ -121,7 +121,7 @@ impl OutboxStore for Mysql {
 
     async fn read(tx: &mut Tx, table: &OutboxTable, floor: i64, page: &mut EventPage) -> Result<(), Failure> {
         let poll = table.poll_query(&format!("FORCE INDEX ({})", table.index), floor, page.limit());
-        let mut rows = tx.connection().fetch(&*poll);
+        let mut rows = tx.connection().fetch(AssertSqlSafe(poll));
         while !page.overflows()
             && let Some(row) = rows.try_next().await?
         {
@@ -145,7 +145,7 @@ impl OutboxStore for Mysql {
                 "DELETE {name} FROM {name} FORCE INDEX ({index})
                  WHERE {position} IN ({positions}) AND CAST(CONCAT({position}, ' ', {id}) AS BINARY) IN ({rows})"
             );
-            deleted += tx.connection().execute(&*delete).await?.rows_affected();
+            deleted += tx.connection().execute(AssertSqlSafe(delete)).await?.rows_affected();
         }
         Ok(deleted)
     }
@@ -159,7 +159,7 @@ impl OutboxStore for Mysql {
             Uuid::new_v4()
         );
         let (mut writers, mut is_new) = (Vec::new(), false);
-        for row in tx.connection().fetch_all(&*query).await? {
+        for row in tx.connection().fetch_all(AssertSqlSafe(query.as_str())).await? {
             match row.try_get_unchecked::<i64, _>(1)? {
                 0 => writers.push(row.try_get_unchecked(0)?),
                 _ => is_new = true,

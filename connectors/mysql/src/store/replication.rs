@@ -5,7 +5,7 @@
 use std::collections::HashMap;
 
 use oncesink_engine::Failure;
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 
 use super::{Tx, classify};
 use crate::error_numbers::{
@@ -70,7 +70,7 @@ pub(crate) async fn is_rejected_by_group(tx: &mut Tx, write: &str) -> Result<boo
     if !ReplicationSettings::read(tx).await?.has_group() {
         return Ok(false);
     }
-    match tx.connection().execute(&*format!("EXPLAIN {write}")).await {
+    match tx.connection().execute(AssertSqlSafe(format!("EXPLAIN {write}"))).await {
         Ok(_) => Ok(false),
         Err(error) => match classify::number(&error) {
             Some(ER_BEFORE_DML_VALIDATION_ERROR) => Ok(true),

@@ -5,7 +5,7 @@
 
 use futures_util::TryStreamExt;
 use sqlx::mysql::{MySqlArguments, MySqlRow};
-use sqlx::{Arguments, Column, Either, Executor, MySqlConnection, Row};
+use sqlx::{Arguments, AssertSqlSafe, Column, Either, Executor, MySqlConnection, Row};
 
 use crate::value::{EncodedParameter, PARAMETER_BYTES};
 
@@ -122,11 +122,14 @@ async fn send(
             for parameter in &command.parameters {
                 arguments.add(*parameter).map_err(sqlx::Error::Encode)?;
             }
-            connection.fetch_many(sqlx::query_with(&command.text, arguments).persistent(command.is_reusable))
+            connection.fetch_many(
+                sqlx::query_with(AssertSqlSafe(command.text.as_str()), arguments)
+                    .persistent(command.is_reusable),
+            )
         }
         _ => {
             text = commands.iter().map(|command| command.text.as_str()).collect::<Vec<_>>().join(";");
-            connection.fetch_many(text.as_str())
+            connection.fetch_many(AssertSqlSafe(text.as_str()))
         }
     };
 

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use oncesink_engine::{Class, Failure};
 use oncesink_sql::internal::bookkeeping::group_hash;
 use sqlx::mysql::{MySqlConnectOptions, MySqlRow, MySqlSslMode};
-use sqlx::{Connection, Executor, MySqlConnection, Row};
+use sqlx::{AssertSqlSafe, Connection, Executor, MySqlConnection, Row};
 use tokio::sync::OwnedMutexGuard;
 use uuid::Uuid;
 
@@ -162,7 +162,7 @@ async fn initialize(
     };
 
     connection
-        .execute(&*session_settings::statement(&server, timeouts))
+        .execute(AssertSqlSafe(session_settings::statement(&server, timeouts)))
         .await
         .map_err(|error| settings_failure(Failure::from(error)))?;
     session_settings::verify(&mut connection, &server, timeouts).await?;
@@ -186,7 +186,7 @@ fn settings_failure(failure: Failure) -> Failure {
 /// Takes the named lock that identifies the session.
 pub(super) async fn named(connection: &mut MySqlConnection, group: &str) -> Result<SessionId, Failure> {
     let name = new_lock_name(group);
-    match connection.fetch_one(&*format!("SELECT GET_LOCK('{name}', 0)")).await {
+    match connection.fetch_one(AssertSqlSafe(format!("SELECT GET_LOCK('{name}', 0)"))).await {
         Ok(row) => {
             let taken = row.try_get_unchecked::<Option<i64>, _>(0)? == Some(1);
             Ok(SessionId { name: taken.then(|| name.into()) })
@@ -215,9 +215,9 @@ impl Session {
     /// Runs the statements that begin a transaction, and returns their rows. In the same round trip, it checks
     /// that the server session is still ours. Another would have other settings and prepared statements.
     pub(super) async fn begin(&mut self, text: &str) -> Result<Vec<MySqlRow>, sqlx::Error> {
-        let Some(name) = &self.id.name else { return self.connection.fetch_all(text).await };
+        let Some(name) = &self.id.name else { return self.connection.fetch_all(AssertSqlSafe(text)).await };
         let text = format!("{text}; SELECT IS_USED_LOCK('{name}') <=> CONNECTION_ID()");
-        let mut rows = self.connection.fetch_all(&*text).await?;
+        let mut rows = self.connection.fetch_all(AssertSqlSafe(text)).await?;
         if rows.pop().ok_or(sqlx::Error::RowNotFound)?.try_get_unchecked::<i64, _>(0)? == 1 {
             return Ok(rows);
         }

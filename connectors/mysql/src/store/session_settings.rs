@@ -11,7 +11,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use oncesink_engine::Failure;
-use sqlx::{Executor, MySqlConnection, Row};
+use sqlx::{AssertSqlSafe, Executor, MySqlConnection, Row};
 
 use super::config::Timeouts;
 use super::server::ServerInfo;
@@ -118,7 +118,7 @@ pub(super) async fn verify(
     let query = format!("SHOW SESSION VARIABLES WHERE Variable_name IN ({})", names.join(", "));
 
     let mut actual = HashMap::new();
-    for row in connection.fetch_all(&*query).await? {
+    for row in connection.fetch_all(AssertSqlSafe(query.as_str())).await? {
         let (name, value): (String, String) = (row.try_get_unchecked(0)?, row.try_get_unchecked(1)?);
         actual.insert(name.to_ascii_lowercase(), value);
     }

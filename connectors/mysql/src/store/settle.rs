@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use oncesink_engine::store::{Fence, Settled, Step, claim_rules};
 use oncesink_engine::{Class, Failure, TopicPartition};
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 use uuid::Uuid;
 
 use super::claim::token as token_of;
@@ -73,7 +73,7 @@ async fn fence_and_read(
             store.names.offsets,
             list(steps.iter().map(|step| step.place.partition))
         );
-        control.sql().execute(&*raise).await?;
+        control.sql().execute(AssertSqlSafe(raise)).await?;
     }
 
     let mut found = HashMap::new();
@@ -85,7 +85,7 @@ async fn fence_and_read(
             store.names.offsets,
             list(steps.iter().map(|step| step.place.partition))
         );
-        let rows = control.sql().fetch_all(&*query).await?;
+        let rows = control.sql().fetch_all(AssertSqlSafe(query)).await?;
         found.extend(by_partition(&rows, |row| {
             let fence = Fence { epoch: row.try_get_unchecked(2)?, token: token_of(row, 3)? };
             let offset: i64 = row.try_get_unchecked(4)?;
@@ -121,9 +121,11 @@ pub(super) async fn locked(store: &Mysql, steps: &[Step]) -> Result<Vec<TopicPar
             table(places.iter().copied()),
             store.names.offsets
         );
-        there.extend(by_partition(&control.sql().fetch_all(&*query).await?, |_| Ok(()))?);
+        there.extend(by_partition(&control.sql().fetch_all(AssertSqlSafe(query.as_str())).await?, |_| {
+            Ok(())
+        })?);
         let try_lock = format!("{query} FOR UPDATE SKIP LOCKED");
-        free.extend(by_partition(&control.sql().fetch_all(&*try_lock).await?, |_| Ok(()))?);
+        free.extend(by_partition(&control.sql().fetch_all(AssertSqlSafe(try_lock)).await?, |_| Ok(()))?);
     }
     control.rollback().await?.connection.release();
     let held = |place: &&TopicPartition| there.contains_key(*place) && !free.contains_key(*place);

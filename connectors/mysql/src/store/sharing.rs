@@ -12,7 +12,7 @@ use oncesink_engine::internal::FailureCause;
 use oncesink_engine::internal::store::{ConnectionLimit, ServerCapacity};
 use oncesink_sql::internal::pool::{Driver, Lease, Purpose};
 use sqlx::mysql::{MySqlConnectOptions, MySqlRow};
-use sqlx::{Connection, Executor, MySqlConnection, Row};
+use sqlx::{AssertSqlSafe, Connection, Executor, MySqlConnection, Row};
 
 use super::server::ServerInfo;
 use super::session::{self, Session, SessionId};
@@ -82,7 +82,7 @@ impl Mysql {
         if self.pool.needs_limits() {
             let reading = async {
                 // Without autocommit, the query may have begun a transaction.
-                Ok(limits(&connection.fetch_all(&*format!("{LIMITS}; ROLLBACK")).await?))
+                Ok(limits(&connection.fetch_all(AssertSqlSafe(format!("{LIMITS}; ROLLBACK"))).await?))
             };
             self.pool.set_limits(reading, self.timeouts.connect).await?;
         }
@@ -119,7 +119,10 @@ impl Mysql {
     /// Gives a session a name of this group, so that the group's other members can terminate it if it freezes.
     async fn rename(&self, connection: &mut MySqlConnection, old: &SessionId) -> Option<SessionId> {
         if let Some(name) = &old.name {
-            let row = connection.fetch_one(&*format!("SELECT RELEASE_LOCK('{name}') <=> 1")).await.ok()?;
+            let row = connection
+                .fetch_one(AssertSqlSafe(format!("SELECT RELEASE_LOCK('{name}') <=> 1")))
+                .await
+                .ok()?;
             // Otherwise a proxy has replaced the server session.
             row.try_get_unchecked::<i64, _>(0).ok().filter(|was_ours| *was_ours == 1)?;
         }

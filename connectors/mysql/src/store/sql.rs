@@ -6,6 +6,7 @@
 //! which would bypass this.
 
 mod counters;
+mod open_query;
 mod refused;
 mod savepoints;
 
@@ -20,9 +21,10 @@ use oncesink_engine::Failure;
 use oncesink_engine::internal::custom_sink::copy_failure;
 use oncesink_engine::internal::store::SessionSharing;
 use sqlx::mysql::{MySqlQueryResult, MySqlRow, MySqlStatement, MySqlTypeInfo};
-use sqlx::{Either, Execute, Executor, MySql, MySqlConnection};
+use sqlx::{Either, Execute, Executor, MySql, MySqlConnection, SqlStr};
 
 pub(super) use self::counters::Counters;
+use self::open_query::OpenQuery;
 pub(super) use self::savepoints::is_conflict_or_outage;
 use self::savepoints::{SavepointStatement, Savepoints};
 use super::ignored;
@@ -128,16 +130,13 @@ impl SqlExecutor {
     }
 
     /// Runs a statement that needs no special treatment for savepoints.
-    fn run_tracked<'e, 'q: 'e, E: Execute<'q, MySql> + 'q>(
-        &'e mut self,
-        query: E,
-    ) -> BoxStream<'e, QueryResultOrRow> {
-        self.savepoints.note_other_statement(query.sql());
+    fn run_tracked(&mut self, query: OpenQuery) -> BoxStream<'_, QueryResultOrRow> {
+        self.savepoints.note_other_statement(query.sql.as_str());
         let SqlExecutor { connection, tracker, counters_at_start, .. } = self;
         tracker.open = true;
-        let answer = if counters_at_start.is_some() && refused::ends_transaction(query.sql()) {
+        let answer = if counters_at_start.is_some() && refused::ends_transaction(query.sql.as_str()) {
             connection.fetch_many(refused::REFUSAL)
-        } else if ignored::may_hide(query.sql()) {
+        } else if ignored::may_hide(query.sql.as_str()) {
             run_with_ignore(connection, query).flatten_stream().boxed()
         } else {
             connection.fetch_many(query)
@@ -195,9 +194,9 @@ impl Stream for TrackedResults<'_> {
 }
 
 /// Runs a statement with IGNORE. Returns its results, followed by the error that it hid, if any.
-async fn run_with_ignore<'q, E: Execute<'q, MySql> + 'q>(
+async fn run_with_ignore(
     connection: &mut MySqlConnection,
-    query: E,
+    query: OpenQuery,
 ) -> stream::Iter<std::vec::IntoIter<QueryResultOrRow>> {
     let mut answer: Vec<QueryResultOrRow> = match ignored::keep_warnings(connection).await {
         Ok(()) => connection.fetch_many(query).collect().await,
@@ -221,7 +220,8 @@ impl<'c> Executor<'c> for &'c mut SqlExecutor {
         'q: 'e,
         E: 'q,
     {
-        let savepoint = SavepointStatement::parse(query.sql());
+        let query = OpenQuery::new(query);
+        let savepoint = SavepointStatement::parse(query.sql.as_str());
         if savepoint.is_none() && self.pending_rollback.is_none() {
             return self.run_tracked(query);
         }
@@ -255,11 +255,11 @@ impl<'c> Executor<'c> for &'c mut SqlExecutor {
         })
     }
 
-    fn prepare_with<'e, 'q: 'e>(
+    fn prepare_with<'e>(
         self,
-        sql: &'q str,
+        sql: SqlStr,
         parameters: &'e [MySqlTypeInfo],
-    ) -> BoxFuture<'e, Result<MySqlStatement<'q>, sqlx::Error>>
+    ) -> BoxFuture<'e, Result<MySqlStatement, sqlx::Error>>
     where
         'c: 'e,
     {
@@ -275,7 +275,7 @@ impl<'c> Executor<'c> for &'c mut SqlExecutor {
         })
     }
 
-    fn describe<'e, 'q: 'e>(self, sql: &'q str) -> BoxFuture<'e, Result<sqlx::Describe<MySql>, sqlx::Error>>
+    fn describe<'e>(self, sql: SqlStr) -> BoxFuture<'e, Result<sqlx::Describe<MySql>, sqlx::Error>>
     where
         'c: 'e,
     {

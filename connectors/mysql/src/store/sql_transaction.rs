@@ -12,7 +12,7 @@ use oncesink_sql::internal::offline::{self, FEWER_COLUMNS};
 use oncesink_sql::internal::offsets::{
     Dialect, OwnTableNames, QueryParameter, ResultRow, SqlTransaction, table_id,
 };
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row, SqlSafeStr};
 
 use super::classify;
 use super::control_transaction::ControlTransaction;
@@ -39,7 +39,7 @@ impl SqlTransaction for ControlTransaction {
 
     async fn execute(&mut self, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
         let sql = filled(&Self::names(self), statement, values);
-        Ok(self.sql().execute(&*sql).await?.rows_affected())
+        Ok(self.sql().execute(AssertSqlSafe(sql)).await?.rows_affected())
     }
 
     async fn execute_on_target(
@@ -48,7 +48,7 @@ impl SqlTransaction for ControlTransaction {
         values: &[QueryParameter<'_>],
     ) -> Result<u64, Failure> {
         let sql = self.session().server().in_local_zone(filled(&Self::names(self), statement, values));
-        Ok(self.sql().execute(&*sql).await?.rows_affected())
+        Ok(self.sql().execute(AssertSqlSafe(sql)).await?.rows_affected())
     }
 
     async fn fetch(
@@ -57,12 +57,12 @@ impl SqlTransaction for ControlTransaction {
         values: &[QueryParameter<'_>],
     ) -> Result<Vec<ResultRow>, Failure> {
         let sql = filled(&Self::names(self), statement, values);
-        let rows = self.sql().fetch_all(&*sql).await?;
+        let rows = self.sql().fetch_all(AssertSqlSafe(sql)).await?;
         Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
     }
 
     async fn script(&mut self, text: &str) -> Result<(), Failure> {
-        self.sql().execute(text).await?;
+        self.sql().execute(AssertSqlSafe(text)).await?;
         Ok(())
     }
 
@@ -87,7 +87,7 @@ impl SqlTransaction for ControlTransaction {
             "SELECT GET_LOCK(CONCAT('oncesink_migrations/', CRC32({})), @@innodb_lock_wait_timeout)",
             (DIALECT.text)(&Self::names(self).schema)
         );
-        match self.sql().fetch_one(&*query).await {
+        match self.sql().fetch_one(AssertSqlSafe(query)).await {
             Ok(row) if row.try_get_unchecked::<Option<i64>, _>(0)? == Some(1) => Ok(()),
             Err(error) if classify::number(&error).is_none() => Err(error.into()),
             Err(_) => Ok(()),
@@ -107,7 +107,7 @@ impl SqlTransaction for ControlTransaction {
             "SELECT GET_LOCK(CONCAT('oncesink_table/', CRC32({})), @@lock_wait_timeout)",
             literal(table)
         );
-        match self.sql().fetch_one(&*lock).await {
+        match self.sql().fetch_one(AssertSqlSafe(lock)).await {
             Ok(row) if row.try_get_unchecked::<Option<i64>, _>(0)? == Some(1) => Ok(()),
             Ok(_) => Err(Failure::new(Class::SickObject, "another process is still altering it")),
             Err(error) if classify::number(&error).is_none() => Err(error.into()),
@@ -118,7 +118,13 @@ impl SqlTransaction for ControlTransaction {
     /// The server checks the privileges for CREATE TABLE when it prepares the statement, but those for ALTER
     /// TABLE only when it runs.
     async fn forbids(&mut self, alteration: &TableAlteration) -> Result<Option<String>, Failure> {
-        match self.sql().prepare(&alteration.sql).await.map(drop).map_err(Failure::from) {
+        match self
+            .sql()
+            .prepare(AssertSqlSafe(alteration.sql.as_str()).into_sql_str())
+            .await
+            .map(drop)
+            .map_err(Failure::from)
+        {
             Err(failure) if (DIALECT.may_not_create)(&failure) => Ok(Some(failure.message)),
             Err(failure) => Err(failure),
             Ok(()) => self.too_wide(alteration).await,
@@ -135,7 +141,7 @@ impl SqlTransaction for ControlTransaction {
                      FROM information_schema.COLUMNS WHERE {filter})
              FROM information_schema.TABLES WHERE {filter}"
         );
-        let Some(row) = self.sql().fetch_optional(&*query).await? else { return Ok(None) };
+        let Some(row) = self.sql().fetch_optional(AssertSqlSafe(query)).await? else { return Ok(None) };
         let created: Option<String> = row.try_get_unchecked(0)?;
         let columns: Option<String> = row.try_get_unchecked(1)?;
         Ok(created.map(|created| table_id(&created, &columns.unwrap_or_default())))
@@ -164,7 +170,11 @@ impl ControlTransaction {
 
         let mut sql = String::new();
         if !alteration.creates {
-            match self.sql().fetch_one(&*format!("SHOW CREATE TABLE {}", alteration.quoted)).await {
+            match self
+                .sql()
+                .fetch_one(AssertSqlSafe(format!("SHOW CREATE TABLE {}", alteration.quoted)))
+                .await
+            {
                 Ok(row) => sql = row.try_get_unchecked::<String, _>(1)? + ";",
                 // An earlier statement creates the table, or the account may not see all of its columns.
                 Err(error)

@@ -19,7 +19,7 @@ use oncesink_sql::internal::offsets::{
 use oncesink_sql::internal::pool::Purpose;
 use oncesink_sql::internal::time_zone::DatabaseZone;
 use sqlx::mysql::{MySqlColumn, MySqlConnectOptions, MySqlRow};
-use sqlx::{Column, Executor, Row as _, TypeInfo};
+use sqlx::{AssertSqlSafe, Column, Executor, Row as _, TypeInfo};
 
 use super::advance::OffsetRows;
 use super::control_transaction::ControlTransaction;
@@ -150,7 +150,7 @@ impl SqlStore for Mysql {
 
     async fn execute(tx: &mut Tx, statement: &str, values: &[QueryParameter<'_>]) -> Result<u64, Failure> {
         let sql = tx.server().in_utc(filled(&tx.names, statement, values));
-        Ok(tx.connection().execute(&*sql).await?.rows_affected())
+        Ok(tx.connection().execute(AssertSqlSafe(sql)).await?.rows_affected())
     }
 
     async fn fetch(
@@ -159,7 +159,7 @@ impl SqlStore for Mysql {
         values: &[QueryParameter<'_>],
     ) -> Result<Vec<ResultRow>, Failure> {
         let sql = filled(&tx.names, statement, values);
-        let rows = tx.connection().fetch_all(&*sql).await?;
+        let rows = tx.connection().fetch_all(AssertSqlSafe(sql)).await?;
         Ok(rows.iter().map(row).collect::<Result<_, _>>()?)
     }
 
@@ -168,12 +168,12 @@ impl SqlStore for Mysql {
         let Some(guard) = tx.marking_guard() else { return Ok(false) };
 
         let mark = guard.mark_for_replay(&rows, place, reason);
-        tx.connection().execute(&*mark).await?;
+        tx.connection().execute(AssertSqlSafe(mark)).await?;
         Ok(true)
     }
 
     async fn run_ddl(tx: &mut Tx, script: &str) -> Result<(), String> {
-        tx.sql().execute(script).await.map(drop).map_err(|error| error.to_string())
+        tx.sql().execute(AssertSqlSafe(script)).await.map(drop).map_err(|error| error.to_string())
     }
 
     async fn requires_primary_key(&self) -> Result<bool, Failure> {

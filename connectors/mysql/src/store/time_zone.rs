@@ -6,7 +6,7 @@
 
 use oncesink_engine::Failure;
 use oncesink_sql::internal::time_zone::{DatabaseZone, SessionZone};
-use sqlx::{Executor, MySqlConnection};
+use sqlx::{AssertSqlSafe, Executor, MySqlConnection};
 
 use super::{ServerInfo, Tx, classify};
 use crate::error_numbers::ER_UNKNOWN_TIME_ZONE;
@@ -53,7 +53,7 @@ pub(super) async fn require_known(
     server: &ServerInfo,
 ) -> Result<(), Failure> {
     let Some(zone) = server.local_zone() else { return Ok(()) };
-    match connection.execute(&*format!("{}{SET_UTC}", server.set_time_zone())).await {
+    match connection.execute(AssertSqlSafe(format!("{}{SET_UTC}", server.set_time_zone()))).await {
         Ok(_) => Ok(()),
         Err(error) if classify::number(&error) == Some(ER_UNKNOWN_TIME_ZONE) => Err(Failure::fatal(format!(
             "the server does not know the time zone {}. Load its time zone tables with mysql_tzinfo_to_sql, or \

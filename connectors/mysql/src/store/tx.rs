@@ -20,7 +20,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use oncesink_engine::{Class, CommitFailure, Failure, Isolation, Statements, TopicPartition};
 use oncesink_sql::internal::offsets::OwnTableNames;
 use sqlx::mysql::MySqlRow;
-use sqlx::{Executor, MySqlConnection, Row};
+use sqlx::{AssertSqlSafe, Executor, MySqlConnection, Row};
 use uuid::Uuid;
 
 use super::guard::{Guard, SAVEPOINT_NAME, commit_failure, hidden_error};
@@ -212,7 +212,8 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
         return Ok(tx.into_session());
     }
 
-    match tx.connection().execute(&*format!("RELEASE SAVEPOINT {SAVEPOINT_NAME}; COMMIT")).await {
+    match tx.connection().execute(AssertSqlSafe(format!("RELEASE SAVEPOINT {SAVEPOINT_NAME}; COMMIT"))).await
+    {
         Ok(_) => Ok(tx.into_session()),
         Err(error) if classify::number(&error) == Some(ER_SP_DOES_NOT_EXIST) => {
             // MySQL uses this error number for a missing savepoint too. Our transaction had therefore already
@@ -227,13 +228,14 @@ pub(super) async fn commit(mut tx: Tx) -> Result<Session, CommitFailure> {
 /// returned only if it replies correctly to a test query, because an interrupted statement may leave an
 /// unread reply.
 pub(super) async fn rollback(mut tx: Tx, incomplete_rollback: &AtomicBool) -> Option<Session> {
-    let warnings = tx.connection().fetch_all(&*format!("ROLLBACK; {ROLLBACK_WARNINGS}")).await.ok()?;
+    let warnings =
+        tx.connection().fetch_all(AssertSqlSafe(format!("ROLLBACK; {ROLLBACK_WARNINGS}"))).await.ok()?;
     if is_incomplete_rollback(&warnings) {
         incomplete_rollback.store(true, Ordering::Relaxed);
     }
 
     let nonce = Uuid::new_v4();
-    let row = tx.connection().fetch_one(&*format!("SELECT '{nonce}'")).await.ok()?;
+    let row = tx.connection().fetch_one(AssertSqlSafe(format!("SELECT '{nonce}'"))).await.ok()?;
     let answer: String = row.try_get_unchecked(0).ok()?;
     (answer == nonce.to_string()).then(|| tx.into_session())
 }

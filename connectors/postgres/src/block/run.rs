@@ -6,7 +6,7 @@ use oncesink_engine::{Failure, SinkError};
 use oncesink_sql::internal::sink::Findings;
 use oncesink_sql::plan::Table as _;
 use sqlx::postgres::PgDatabaseError;
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 
 use super::text::BlockText;
 use super::{Block, StepStatement};
@@ -32,7 +32,7 @@ impl Block {
         }
 
         let mut report = Report::new();
-        for row in tx.sql().fetch_all(text.sql().as_str()).await.map_err(failed)? {
+        for row in tx.sql().fetch_all(AssertSqlSafe(text.sql())).await.map_err(failed)? {
             let errors = report.entry(row.try_get(0)?).or_default();
             if let Some(error) = row.try_get::<Option<&str>, _>(1)? {
                 // The parser's message could quote the server's, and with it a value.

@@ -2,7 +2,7 @@
 
 use oncesink_sql::internal::dialect::POSTGRES;
 use oncesink_sql::internal::sink::NewRowRules;
-use sqlx::Row;
+use sqlx::{AssertSqlSafe, Row};
 
 use super::Table;
 use super::partitions::{partitions_of, relation_for_printing};
@@ -60,7 +60,10 @@ pub(super) async fn read(tx: &mut Tx, table: &mut Table, mut rules: NewRowRules)
         .replace("@partitions", &partitions_of("$1::oid"))
         .replace("@of_index", &relation_for_printing("indrelid", "$1::oid"))
         .replace("@of_constraint", &relation_for_printing("conrelid", "$1::oid"));
-    let query = sqlx::query(&sql).persistent(!tx.is_pooled()).bind(table.oid).bind(tx.is_replica());
+    let query = sqlx::query(AssertSqlSafe(sql.as_str()))
+        .persistent(!tx.is_pooled())
+        .bind(table.oid)
+        .bind(tx.is_replica());
     let row = query.fetch_one(tx.sql()).await?;
 
     let behaviour = &mut table.behaviour;

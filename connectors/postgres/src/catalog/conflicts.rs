@@ -1,7 +1,7 @@
 //! Reads every index on which an insert can conflict, for a table whose IDs come from a sequence, and finds
 //! the sequences that are behind.
 
-use sqlx::Row;
+use sqlx::{AssertSqlSafe, Row};
 
 use super::{Table, partitions_of};
 use crate::quote;
@@ -44,7 +44,11 @@ pub(crate) struct ConflictIndex {
 
 pub(super) async fn read(tx: &mut Tx, table: &Table) -> Result<Vec<ConflictIndex>, sqlx::Error> {
     let sql = INDEXES.replace("@partitions", &partitions_of("$1::oid"));
-    let rows = sqlx::query(&sql).persistent(!tx.is_pooled()).bind(table.oid).fetch_all(tx.sql()).await?;
+    let rows = sqlx::query(AssertSqlSafe(sql))
+        .persistent(!tx.is_pooled())
+        .bind(table.oid)
+        .fetch_all(tx.sql())
+        .await?;
 
     let mut indexes = Vec::new();
     for row in rows {
@@ -77,7 +81,7 @@ pub(crate) async fn find_taken_ids(tx: &mut Tx, table: &mut Table) -> Result<(),
             table.sql(),
             quote::identifier(name)
         );
-        if sqlx::query_scalar(&query).persistent(false).fetch_one(tx.sql()).await? {
+        if sqlx::query_scalar(AssertSqlSafe(query)).persistent(false).fetch_one(tx.sql()).await? {
             table.behaviour.columns_with_taken_id.push(sequence.column);
         }
     }

@@ -94,6 +94,7 @@ impl TableFingerprint {
 
 /// Returns the current fingerprints of these tables. Dropped tables are left out.
 pub(crate) async fn fingerprints(tx: &mut Tx, oids: &[Oid]) -> Result<Vec<TableFingerprint>, sqlx::Error> {
-    let rows = sqlx::query(&FINGERPRINTS).persistent(!tx.is_pooled()).bind(oids).fetch_all(tx.sql()).await?;
+    let rows =
+        sqlx::query(FINGERPRINTS.as_str()).persistent(!tx.is_pooled()).bind(oids).fetch_all(tx.sql()).await?;
     rows.iter().map(TableFingerprint::from_row).collect()
 }

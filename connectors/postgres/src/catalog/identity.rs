@@ -5,8 +5,8 @@
 //! the table's owner can fix that.
 
 use oncesink_engine::{Failure, SinkError};
-use sqlx::Row;
 use sqlx::postgres::types::Oid;
+use sqlx::{AssertSqlSafe, Row};
 
 use super::requirements::RequiredOperations;
 use super::{Table, partitions_of};
@@ -52,8 +52,12 @@ pub(crate) async fn check_replica_identity(
     }
 
     let query = TABLES_WITHOUT_IDENTITY.replace("@partitions", &partitions_of("$1::oid"));
-    let without =
-        sqlx::query(&query).persistent(!tx.is_pooled()).bind(table.oid).bind(key).fetch_all(tx.sql()).await?;
+    let without = sqlx::query(AssertSqlSafe(query))
+        .persistent(!tx.is_pooled())
+        .bind(table.oid)
+        .bind(key)
+        .fetch_all(tx.sql())
+        .await?;
 
     let mut fixes = Vec::new();
     for row in without {

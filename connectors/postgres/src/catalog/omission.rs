@@ -7,9 +7,9 @@
 use std::collections::HashMap;
 
 use oncesink_sql::internal::dialect::POSTGRES;
-use sqlx::Row;
 use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
+use sqlx::{AssertSqlSafe, Row};
 
 use crate::store::Tx;
 
@@ -92,7 +92,12 @@ pub(crate) async fn omissions(tx: &mut Tx, oids: &[Oid]) -> Result<HashMap<Oid, 
         select_list("r.oid")
     );
     let mut tables: HashMap<Oid, Vec<Omission>> = HashMap::new();
-    for row in sqlx::query(&sql).persistent(!tx.is_pooled()).bind(oids).fetch_all(tx.sql()).await? {
+    for row in sqlx::query(AssertSqlSafe(sql.as_str()))
+        .persistent(!tx.is_pooled())
+        .bind(oids)
+        .fetch_all(tx.sql())
+        .await?
+    {
         tables.entry(row.try_get("oid")?).or_default().push(Omission::from_row(&row)?);
     }
     Ok(tables)

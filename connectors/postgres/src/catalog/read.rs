@@ -10,9 +10,9 @@ use oncesink_engine::{Failure, SinkError};
 use oncesink_sql::internal::replica::TableObject;
 use oncesink_sql::internal::sink::NewRowRules;
 use oncesink_sql::plan::{AcceptedValueKind, Column, TableName};
-use sqlx::Row;
 use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
+use sqlx::{AssertSqlSafe, Row};
 
 use super::omission::{self, Omission};
 use super::requirements::{RequiredOperations, check_relation, table_error};
@@ -178,7 +178,7 @@ pub(crate) async fn read(
 /// Returns the row of [`relation_query`] for a name, or `None` if there is no such relation.
 async fn find_relation(tx: &mut Tx, name: &TableName) -> Result<Option<PgRow>, sqlx::Error> {
     let own_schema = tx.names().schema.clone();
-    sqlx::query(&relation_query())
+    sqlx::query(AssertSqlSafe(relation_query()))
         .persistent(!tx.is_pooled())
         .bind(&name.schema)
         .bind(&name.table)
@@ -214,7 +214,11 @@ async fn read_columns(
     has_before_insert_trigger: bool,
 ) -> Result<NewRowRules, SinkError> {
     let query = COLUMNS.replace("@omission", &omission::select_list("$1::oid"));
-    let rows = sqlx::query(&query).persistent(!tx.is_pooled()).bind(table.oid).fetch_all(tx.sql()).await?;
+    let rows = sqlx::query(AssertSqlSafe(query))
+        .persistent(!tx.is_pooled())
+        .bind(table.oid)
+        .fetch_all(tx.sql())
+        .await?;
 
     let type_oids = rows.iter().map(|row| row.try_get("type_oid")).collect::<Result<Vec<Oid>, _>>()?;
     let types = TypeCatalog::read(tx, &type_oids).await?;
@@ -305,7 +309,7 @@ fn add_unique_indexes(table: &mut Table, json: &str) -> Result<(), sqlx::Error> 
 /// Adds the partition columns and the non-unique indexes of a partitioned table.
 async fn read_partitioning(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::Error> {
     let sql = PARTITION_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
-    let query = sqlx::query_as(&sql).persistent(!tx.is_pooled()).bind(table.oid);
+    let query = sqlx::query_as(AssertSqlSafe(sql)).persistent(!tx.is_pooled()).bind(table.oid);
     let columns: Vec<(Option<String>, bool, i32)> = query.fetch_all(tx.sql()).await?;
 
     for (name, is_hashed_with_others, partition_count) in columns {
@@ -322,7 +326,7 @@ async fn read_partitioning(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::E
     }
 
     let sql = INDEXED_COLUMNS.replace("@partitions", &partitions_of("$1::oid"));
-    let query = sqlx::query_scalar(&sql).persistent(!tx.is_pooled()).bind(table.oid);
+    let query = sqlx::query_scalar(AssertSqlSafe(sql)).persistent(!tx.is_pooled()).bind(table.oid);
     table.indexed_columns = query.fetch_all(tx.sql()).await?;
     Ok(())
 }

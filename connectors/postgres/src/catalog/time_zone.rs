@@ -3,6 +3,7 @@
 use oncesink_engine::SinkError;
 use oncesink_sql::internal::replica::TableObject;
 use oncesink_sql::internal::time_zone::Computation;
+use sqlx::AssertSqlSafe;
 
 use super::{Table, with_user_triggers};
 use crate::store::Tx;
@@ -38,7 +39,11 @@ pub(crate) async fn with_time_zone(tx: &mut Tx, mut table: Table) -> Result<Tabl
         Vec::new()
     } else {
         let sql = with_user_triggers(COMPUTATIONS);
-        sqlx::query_as(&sql).persistent(!tx.is_pooled()).bind(table.oid).fetch_all(tx.sql()).await?
+        sqlx::query_as(AssertSqlSafe(sql.as_str()))
+            .persistent(!tx.is_pooled())
+            .bind(table.oid)
+            .fetch_all(tx.sql())
+            .await?
     };
     let computations = rows.into_iter().map(|(kind, name, sql)| match kind.as_str() {
         "check" => Computation::Check { name, sql },

@@ -11,7 +11,7 @@ use oncesink_engine::internal::ca_file::ConnectError;
 use oncesink_engine::{Class, Failure};
 use oncesink_sql::internal::offsets::OwnTableNames;
 use sqlx::postgres::{PgConnectOptions, PgRow};
-use sqlx::{Connection, Executor, PgConnection, Row};
+use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection, Row};
 
 use super::connect_failure::{CHECK_ADDRESS, connect_failure};
 use super::names::DEFAULT_OFFSETS;
@@ -124,7 +124,7 @@ impl Postgres {
             Err(failed) if rejects_startup_parameters(&failed.error) => return Ok(None),
             other => other?,
         };
-        let row = connection.fetch_one(&*self.first_query()).await?;
+        let row = connection.fetch_one(AssertSqlSafe(self.first_query())).await?;
         // A pooler starts its backends itself, and applies a client's application name with SET.
         if row.try_get::<Option<&str>, _>("started_as")? == options.get_application_name()
             && !row.try_get::<bool, _>("has_statements")?
@@ -134,7 +134,7 @@ impl Postgres {
                 (row.try_get("pid")?, row.try_get::<Option<i64>, _>("started")?.unwrap_or(0));
             let mark =
                 format!("PREPARE {} AS SELECT; SELECT pg_backend_pid()", marker_statement(pid, started));
-            if connection.fetch_one(&*mark).await?.try_get::<i32, _>(0)? == pid {
+            if connection.fetch_one(AssertSqlSafe(mark)).await?.try_get::<i32, _>(0)? == pid {
                 return Ok(Some((connection, SessionId::backend(pid, started), row)));
             }
         }
@@ -151,7 +151,7 @@ impl Postgres {
         let mut connection = encryption::connect(options, self.config.timeouts.connect).await?;
         let query = format!("{}; {}", settings.begin_read_only(), self.first_query());
         // The session settings may return rows too, so take the last row.
-        let row = connection.fetch_all(&*query).await?.pop().ok_or(sqlx::Error::RowNotFound)?;
+        let row = connection.fetch_all(AssertSqlSafe(query)).await?.pop().ok_or(sqlx::Error::RowNotFound)?;
         // This is a separate message, so that a pooler in statement mode refuses the connection now.
         connection.execute("ROLLBACK").await?;
         Ok((connection, SessionId::pooled(&self.group), row))

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use oncesink_engine::{Class, Failure};
 use oncesink_sql::internal::offsets::OwnTableNames;
-use sqlx::{Executor, PgConnection};
+use sqlx::{AssertSqlSafe, Executor, PgConnection};
 
 use super::session::{Session, SessionId};
 
@@ -21,7 +21,7 @@ impl ControlTransaction {
     /// Begins the transaction and applies the session settings in one round trip.
     pub(super) async fn begin(mut session: Session, settings: String) -> Result<Self, Failure> {
         let begin = format!("{settings}{}", session.id.mark());
-        session.connection.execute(&*begin).await.map_err(begin_failed)?;
+        session.connection.execute(AssertSqlSafe(begin)).await.map_err(begin_failed)?;
         Ok(Self { session })
     }
 

@@ -6,6 +6,7 @@
 use oncesink_engine::store::DeadLetterLimit;
 use oncesink_engine::{Class, DeadLetter, Failure};
 use oncesink_sql::internal::bookkeeping;
+use sqlx::AssertSqlSafe;
 
 use super::guard::blame_connector;
 use super::tx::{RECORD_TIMESTAMP, Tx, storable};
@@ -67,7 +68,7 @@ async fn upsert(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) -> Result<
 
     let texts = |of: fn(&DeadLetter<'_>) -> &'static str| letters.iter().map(of).collect::<Vec<_>>();
     let table = names.shown(bookkeeping::DEAD_LETTERS);
-    let kept = sqlx::query(&statement)
+    let kept = sqlx::query(AssertSqlSafe(statement.as_str()))
         .persistent(!tx.is_pooled())
         .bind(group)
         .bind(letters.iter().map(|letter| &*letter.topic_partition().topic).collect::<Vec<_>>())

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use oncesink_engine::Failure;
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 use super::serializable::LOCK_TIMEOUT;
 use super::tx::Tx;
@@ -14,7 +14,7 @@ impl Tx {
     #[doc(hidden)]
     pub async fn shorten_lock_waits(&mut self) -> Result<(), Failure> {
         if !self.is_serializable {
-            self.sql().execute(&*short_lock_timeout()).await?;
+            self.sql().execute(AssertSqlSafe(short_lock_timeout())).await?;
         }
         Ok(())
     }
@@ -30,7 +30,7 @@ impl Tx {
         );
         let begin = format!("{begin}{}; {}", self.session.id.mark(), self.guard.restart());
         let restart = restart_statement(&begin, patience);
-        self.sql().execute(&*restart).await?;
+        self.sql().execute(AssertSqlSafe(restart)).await?;
         Ok(())
     }
 }

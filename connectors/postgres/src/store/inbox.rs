@@ -5,6 +5,7 @@ use oncesink_engine::inbox::EventIdEntry;
 use oncesink_sql::internal::offsets::OwnTableNames;
 use oncesink_sql::internal::offsets::inbox::{COLUMNS, InboxSql, PRIVILEGES, TABLE};
 use oncesink_sql::internal::offsets::optional_table::OptionalTable;
+use sqlx::AssertSqlSafe;
 
 use super::control_transaction::ControlTransaction;
 use super::names::quote;
@@ -43,7 +44,7 @@ pub(super) async fn insert(
     rows: &[(&EventIdEntry, &str)],
 ) -> Result<u64, Failure> {
     let statement = insert_statement(&SQL.table.qualified(&DIALECT, &tx.names()));
-    let insert = sqlx::query(&statement)
+    let insert = sqlx::query(AssertSqlSafe(statement))
         .persistent(!tx.is_pooled())
         .bind(rows.iter().map(|(record, _)| record.id).collect::<Vec<_>>())
         .bind(store.group())

@@ -15,7 +15,7 @@ use oncesink_sql::internal::outbox::{
     OutboxColumn, OutboxDescription, OutboxStore, OutboxTable, OutboxTemplates, TriggerFilledOutbox,
 };
 use sqlx::postgres::PgRow;
-use sqlx::{Executor, Row as _};
+use sqlx::{AssertSqlSafe, Executor, Row as _};
 
 use super::names::quote;
 use super::storage::storage_of;
@@ -76,7 +76,7 @@ impl OutboxStore for Postgres {
     }
 
     async fn query(tx: &mut Tx, sql: &str) -> Result<Vec<ResultRow>, Failure> {
-        Ok(tx.sql().fetch_all(sql).await?.iter().map(row).collect::<Result<_, _>>()?)
+        Ok(tx.sql().fetch_all(AssertSqlSafe(sql)).await?.iter().map(row).collect::<Result<_, _>>()?)
     }
 
     async fn account(tx: &mut Tx) -> Result<String, Failure> {

@@ -8,7 +8,7 @@
 
 use oncesink_engine::Failure;
 use oncesink_engine::store::Step;
-use sqlx::Row;
+use sqlx::{AssertSqlSafe, Row};
 
 use super::partition_lists::{PartitionArrays, by_partition};
 use super::tx::{RECORD_TIMESTAMP, Tx, storable};
@@ -52,7 +52,7 @@ pub(super) fn advance_statement(table: &str, returned: &str) -> String {
 pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<Vec<bool>, Failure> {
     let statement = advance_statement(&tx.names().offsets, "topic, partition_id");
     let places = PartitionArrays::new(steps.iter().map(|step| &step.place));
-    let moved = sqlx::query(&statement)
+    let moved = sqlx::query(AssertSqlSafe(statement))
         .persistent(!tx.is_pooled())
         .bind(group)
         .bind(&places.topics)

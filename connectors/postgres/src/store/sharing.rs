@@ -11,7 +11,7 @@ use oncesink_engine::internal::store::{ConnectionLimit, ServerCapacity};
 use oncesink_engine::{Class, Failure};
 use oncesink_sql::internal::pool::{Driver, Lease, Purpose};
 use sqlx::postgres::{PgConnectOptions, PgRow};
-use sqlx::{Connection, Executor, PgConnection, Row};
+use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection, Row};
 
 use super::Postgres;
 use super::session::{Session, SessionId};
@@ -133,7 +133,7 @@ impl Postgres {
             // The marker comes first, so that nothing changes in a session that a pooler has replaced.
             let rename = format!("{}; {}", facts.id.mark(), set_application_name(&self.group, false));
             let handover = async {
-                connection.execute(&*rename).await?;
+                connection.execute(AssertSqlSafe(rename)).await?;
                 // They may have been prepared for a table that has been altered since.
                 connection.clear_cached_statements().await
             };

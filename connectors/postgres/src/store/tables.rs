@@ -16,7 +16,7 @@ use oncesink_sql::internal::pool::Purpose;
 use oncesink_sql::internal::time_zone::DatabaseZone;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::Query;
-use sqlx::{Column, Executor, Row as _, TypeInfo};
+use sqlx::{AssertSqlSafe, Column, Executor, Row as _, TypeInfo};
 use uuid::Uuid;
 
 use super::control_transaction::ControlTransaction;
@@ -126,7 +126,7 @@ impl SqlStore for Postgres {
     }
 
     async fn run_ddl(tx: &mut Tx, script: &str) -> Result<(), String> {
-        tx.sql().execute(script).await.map(drop).map_err(|error| error.to_string())
+        tx.sql().execute(AssertSqlSafe(script)).await.map(drop).map_err(|error| error.to_string())
     }
 
     async fn other_time_zone(&self) -> Result<Option<DatabaseZone>, Failure> {

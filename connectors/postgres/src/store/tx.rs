@@ -19,7 +19,8 @@ use oncesink_engine::store::Step;
 use oncesink_engine::{Class, CommitFailure, Failure, SinkError};
 use oncesink_sql::internal::driver::ScriptConnection;
 use oncesink_sql::internal::offsets::OwnTableNames;
-use sqlx::{Database, Executor, PgConnection, Row, TransactionManager};
+use sqlx::{AssertSqlSafe, Database, Executor, PgConnection, Row, SqlSafeStr};
+use sqlx_core::transaction::TransactionManager;
 use uuid::Uuid;
 
 use super::control_transaction::begin_failed;
@@ -128,7 +129,7 @@ impl TransactionProbe for Tx {
 #[async_trait]
 impl ScriptConnection for Session {
     async fn execute(&mut self, script: &str) -> Result<(), Failure> {
-        self.connection.execute(script).await?;
+        self.connection.execute(AssertSqlSafe(script)).await?;
         Ok(())
     }
 
@@ -161,7 +162,7 @@ async fn begin_with_guard(mut session: Session, begin_sql: String, guard: Guard)
     let script = format!("{begin_sql}{identify_session}{free_names}; {}", guard.start());
 
     session.was_used = true;
-    SqlxTransactionManager::begin(&mut session.connection, Some(script.into()))
+    SqlxTransactionManager::begin(&mut session.connection, Some(AssertSqlSafe(script).into_sql_str()))
         .await
         .map_err(|error| session.explain_replica_refusal(begin_failed(error)))?;
 
@@ -209,7 +210,7 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
 
     let statement = advance_statement(&tx.names().offsets, "o.topic, o.partition_id");
     let places = PartitionArrays::new(steps.iter().map(|step| &step.place));
-    let updated_rows = sqlx::query(&statement)
+    let updated_rows = sqlx::query(AssertSqlSafe(statement.as_str()))
         .persistent(!tx.is_pooled())
         .bind(group)
         .bind(&places.topics)
@@ -305,7 +306,7 @@ pub(super) async fn rollback(mut tx: Tx) -> Option<Session> {
     SqlxTransactionManager::rollback(tx.sql()).await.ok()?;
 
     let nonce = Uuid::new_v4();
-    let row = tx.sql().fetch_one(&*format!("SELECT '{nonce}'")).await.ok()?;
+    let row = tx.sql().fetch_one(AssertSqlSafe(format!("SELECT '{nonce}'"))).await.ok()?;
     let answer: String = row.try_get(0).ok()?;
     (answer == nonce.to_string()).then_some(tx.session)
 }

@@ -4,22 +4,22 @@
 
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::{Query, QueryAs, QueryScalar};
-use sqlx::{FromRow, Postgres};
+use sqlx::{AssertSqlSafe, FromRow, Postgres};
 
 pub(super) fn query(sql: &str) -> Query<'_, Postgres, PgArguments> {
-    sqlx::query(sql).persistent(false)
+    sqlx::query(AssertSqlSafe(sql)).persistent(false)
 }
 
 pub(super) fn query_as<O>(sql: &str) -> QueryAs<'_, Postgres, O, PgArguments>
 where
     O: for<'r> FromRow<'r, PgRow>,
 {
-    sqlx::query_as(sql).persistent(false)
+    sqlx::query_as(AssertSqlSafe(sql)).persistent(false)
 }
 
 pub(super) fn query_scalar<O>(sql: &str) -> QueryScalar<'_, Postgres, O, PgArguments>
 where
     (O,): for<'r> FromRow<'r, PgRow>,
 {
-    sqlx::query_scalar(sql).persistent(false)
+    sqlx::query_scalar(AssertSqlSafe(sql)).persistent(false)
 }

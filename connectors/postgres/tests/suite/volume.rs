@@ -1,6 +1,6 @@
 //! The sink with many rows, many combinations of fields and many columns.
 
-use oncesink::sqlx;
+use oncesink::sqlx::{self, AssertSqlSafe};
 
 use crate::fixture::{Fixture, batch};
 
@@ -55,7 +55,7 @@ async fn catalog_check_uses_a_cached_plan() {
 
     let kept =
         "SELECT generic_plans FROM pg_prepared_statements WHERE statement LIKE '%AS' || ' fingerprint%'";
-    let kept: i64 = sqlx::query_scalar(kept).fetch_one(tx.sql()).await.unwrap();
+    let kept: i64 = sqlx::query_scalar(AssertSqlSafe(kept)).fetch_one(tx.sql()).await.unwrap();
     assert!(kept > 0, "no execution used a generic plan");
 }
 

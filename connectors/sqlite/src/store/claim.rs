@@ -11,7 +11,7 @@ use oncesink_engine::store::claim_rules::{self, RowLockedForClaim};
 use oncesink_engine::store::{Claim, Fence, Identity, Wanted};
 use oncesink_engine::{Failure, TopicPartition};
 use serde_json::json;
-use sqlx::Row;
+use sqlx::{AssertSqlSafe, Row};
 
 use super::control_transaction::ControlTransaction;
 use super::partition_lists::{PLACES, by_partition, list, no_answer, places, token};
@@ -74,7 +74,7 @@ async fn absent(
         names.topics, names.offsets
     );
 
-    let rows = sqlx::query(&statement)
+    let rows = sqlx::query(AssertSqlSafe(statement))
         .bind(&*identity.group)
         .bind(places(wanted.iter().map(|want| &want.place)))
         .fetch_all(control.sql())
@@ -105,7 +105,7 @@ async fn locked(
         control.names().offsets
     );
 
-    let rows = sqlx::query(&statement)
+    let rows = sqlx::query(AssertSqlSafe(statement))
         .bind(&*identity.group)
         .bind(places(wanted.iter().map(|want| &want.place)))
         .fetch_all(control.sql())
@@ -163,7 +163,7 @@ async fn write_fences(
         ])
     }));
 
-    let done = sqlx::query(&statement)
+    let done = sqlx::query(AssertSqlSafe(statement))
         .bind(&*identity.group)
         .bind(rows)
         .bind(&*identity.owner)

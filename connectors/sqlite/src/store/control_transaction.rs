@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use oncesink_engine::Failure;
 use oncesink_sql::internal::offsets::OwnTableNames;
-use sqlx::{Database, SqliteConnection, TransactionManager};
+use sqlx::{Database, SqliteConnection};
+use sqlx_core::transaction::TransactionManager;
 
 use super::session::Session;
 use super::write_queue::{self, WritePermit};

@@ -5,6 +5,7 @@
 
 use oncesink_engine::store::DeadLetterLimit;
 use oncesink_engine::{Class, DeadLetter, Failure};
+use sqlx::AssertSqlSafe;
 
 use super::NOW;
 use super::tx::Tx;
@@ -39,7 +40,7 @@ pub(super) async fn store(tx: &mut Tx, group: &str, letters: &[DeadLetter<'_>]) 
     );
 
     for letter in letters {
-        let kept = sqlx::query(&statement)
+        let kept = sqlx::query(AssertSqlSafe(statement.as_str()))
             .bind(group)
             .bind(&*letter.topic_partition().topic)
             .bind(letter.topic_partition().partition)

@@ -4,6 +4,7 @@ use oncesink_engine::Failure;
 use oncesink_engine::inbox::EventIdEntry;
 use oncesink_sql::internal::offsets::inbox::{COLUMNS, InboxSql, TABLE};
 use oncesink_sql::internal::offsets::optional_table::OptionalTable;
+use sqlx::AssertSqlSafe;
 
 use super::Sqlite;
 use super::tables::DIALECT;
@@ -34,7 +35,7 @@ pub(super) async fn insert(
         let values = vec!["(?,?,?,?,?)"; rows.len()].join(",");
         let statement = format!("INSERT INTO {table} ({COLUMNS}) VALUES {values}");
         // Do not cache the last chunk. Its varying lengths would evict the sink's own statements.
-        let mut insert = sqlx::query(&statement).persistent(rows.len() == CHUNK);
+        let mut insert = sqlx::query(AssertSqlSafe(statement)).persistent(rows.len() == CHUNK);
         for (EventIdEntry { id, place, offset, .. }, topic) in rows {
             insert = insert.bind(&id.as_bytes()[..]).bind(&*store.group);
             insert = insert.bind(*topic).bind(place.partition).bind(offset);

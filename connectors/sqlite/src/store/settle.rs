@@ -10,7 +10,7 @@
 use oncesink_engine::store::{Fence, Settled, Step, claim_rules};
 use oncesink_engine::{Failure, TopicPartition};
 use serde_json::json;
-use sqlx::Row;
+use sqlx::{AssertSqlSafe, Row};
 use uuid::Uuid;
 
 use super::partition_lists::{PLACES, by_partition, list, places, token as token_of};
@@ -29,7 +29,7 @@ pub(super) async fn settle(store: &Sqlite, steps: &[Step], token: Uuid) -> Resul
          WHERE o.consumer_group = ?1",
         names.offsets
     );
-    let rows = sqlx::query(&find)
+    let rows = sqlx::query(AssertSqlSafe(find))
         .bind(store.group())
         .bind(places(steps.iter().map(|step| &step.place)))
         .fetch_all(control.sql())
@@ -55,7 +55,7 @@ pub(super) async fn settle(store: &Sqlite, steps: &[Step], token: Uuid) -> Resul
     let fences = list(steps.iter().map(|step| {
         json!([&*step.place.topic, step.place.partition, step.fence.epoch, step.fence.token.to_string()])
     }));
-    sqlx::query(&raise)
+    sqlx::query(AssertSqlSafe(raise))
         .bind(store.group())
         .bind(fences)
         .bind(token.to_string())

@@ -9,7 +9,7 @@ use oncesink_engine::tables::TableAlteration;
 use oncesink_sql::internal::offsets::{
     Dialect, OwnTableNames, QueryParameter, ResultRow, SqlTransaction, table_id,
 };
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 use super::control_transaction::ControlTransaction;
 use super::tables::{DIALECT, filled, query, row};
@@ -45,7 +45,7 @@ impl SqlTransaction for ControlTransaction {
     }
 
     async fn script(&mut self, text: &str) -> Result<(), Failure> {
-        self.sql().execute(text).await?;
+        self.sql().execute(AssertSqlSafe(text)).await?;
         Ok(())
     }
 

@@ -15,7 +15,7 @@ use oncesink_sql::internal::offsets::{
 };
 use sqlx::query::Query;
 use sqlx::sqlite::{SqliteArguments, SqliteRow};
-use sqlx::{Executor, Row as _, TypeInfo, ValueRef};
+use sqlx::{AssertSqlSafe, Executor, Row as _, TypeInfo, ValueRef};
 
 use super::control_transaction::ControlTransaction;
 use super::names::quote;
@@ -171,7 +171,7 @@ impl SqlStore for Sqlite {
     }
 
     async fn run_ddl(tx: &mut Tx, script: &str) -> Result<(), String> {
-        tx.sql().execute(script).await.map(drop).map_err(|error| error.to_string())
+        tx.sql().execute(AssertSqlSafe(script)).await.map(drop).map_err(|error| error.to_string())
     }
 
     async fn insert_event_ids(&self, tx: &mut Tx, rows: &[(&EventIdEntry, &str)]) -> Result<u64, Failure> {
@@ -195,8 +195,8 @@ pub(super) fn filled(names: &OwnTableNames, statement: &str) -> String {
 pub(super) fn query<'q>(
     sql: &'q str,
     values: &[QueryParameter<'q>],
-) -> Query<'q, sqlx::Sqlite, SqliteArguments<'q>> {
-    values.iter().fold(sqlx::query(sql).persistent(false), |query, value| match *value {
+) -> Query<'q, sqlx::Sqlite, SqliteArguments> {
+    values.iter().fold(sqlx::query(AssertSqlSafe(sql)).persistent(false), |query, value| match *value {
         QueryParameter::Text(text) => query.bind(text),
         QueryParameter::Int(number) => query.bind(number),
         QueryParameter::Token(token) => query.bind(token.to_string()),

@@ -14,7 +14,8 @@ use oncesink_engine::store::Step;
 use oncesink_engine::{Class, CommitFailure, DataError, Failure, Reason};
 use oncesink_sql::internal::offsets::OwnTableNames;
 use serde_json::json;
-use sqlx::{Connection, Database, Executor, SqliteConnection, TransactionManager};
+use sqlx::{AssertSqlSafe, Connection, Database, Executor, SqliteConnection};
+use sqlx_core::transaction::TransactionManager;
 use uuid::Uuid;
 
 use super::ffi::LockedConnection;
@@ -102,7 +103,7 @@ pub(super) async fn begin_snapshot(mut session: Session, names: Arc<OwnTableName
     LockedConnection::lock(&mut session.connection).await?.add_hash_function()?;
     let settings =
         "PRAGMA temp_store = FILE; PRAGMA main.cache_size = -8192; PRAGMA temp.cache_size = -32768";
-    session.connection.execute(settings).await?;
+    session.connection.execute(AssertSqlSafe(settings)).await?;
     write_queue::begin(&mut session.connection, "BEGIN DEFERRED", Duration::ZERO).await?;
     Ok(Tx { session, names, savepoint: String::new(), _turn: None })
 }
@@ -144,14 +145,16 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
     }));
 
     let moved =
-        sqlx::query(&statement).bind(group).bind(wanted).fetch_all(tx.sql()).await.map_err(|error| {
-            let mut failure = Failure::from(error);
-            // We have held the write lock since BEGIN, so whatever still blocks us affects all partitions.
-            if is_busy(&failure) {
-                failure.class = Class::SickObject;
-            }
-            failure
-        })?;
+        sqlx::query(AssertSqlSafe(statement)).bind(group).bind(wanted).fetch_all(tx.sql()).await.map_err(
+            |error| {
+                let mut failure = Failure::from(error);
+                // We have held the write lock since BEGIN, so whatever still blocks us affects all partitions.
+                if is_busy(&failure) {
+                    failure.class = Class::SickObject;
+                }
+                failure
+            },
+        )?;
 
     let mut matched = by_partition(&moved, |_| Ok(()))?;
     Ok(steps.iter().map(|step| matched.remove(&step.place).is_some()).collect())
@@ -165,7 +168,7 @@ pub(super) async fn guard(tx: &mut Tx) -> Result<(), Failure> {
         return Err(left_open());
     }
     let release = format!("RELEASE SAVEPOINT {}", tx.savepoint);
-    let released = tx.sql().execute(&*release).await;
+    let released = tx.sql().execute(AssertSqlSafe(release)).await;
     let mut locked = LockedConnection::lock(tx.sql()).await?;
     if released.is_err() || !locked.in_transaction() {
         return Err(Failure::fatal(

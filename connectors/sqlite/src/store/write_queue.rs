@@ -11,7 +11,8 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use oncesink_engine::{Class, Failure};
-use sqlx::{Database, SqliteConnection, TransactionManager};
+use sqlx::{AssertSqlSafe, Database, SqlSafeStr, SqliteConnection};
+use sqlx_core::transaction::TransactionManager;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::is_busy;
@@ -71,7 +72,8 @@ pub(super) async fn begin(
 ) -> Result<(), Failure> {
     let began = Instant::now();
     loop {
-        let answer = SqlxTransactionManager::begin(connection, Some(begin.to_owned().into())).await;
+        let answer =
+            SqlxTransactionManager::begin(connection, Some(AssertSqlSafe(begin).into_sql_str())).await;
         let Err(error) = answer else { return Ok(()) };
         let failure = Failure::from(error);
         if !is_busy(&failure) || began.elapsed() >= timeout {

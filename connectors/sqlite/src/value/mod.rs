@@ -9,14 +9,14 @@ mod number;
 mod time;
 pub(crate) mod typed;
 
-use std::borrow::Cow;
+use std::sync::Arc;
 
 use oncesink_engine::Reason;
 use oncesink_sql::plan::Cell;
 use oncesink_sql::value::{self, ColumnReadOptions, ConversionError, TextColumnLimits, ValueInterpretation};
 use sqlx::encode::IsNull;
 use sqlx::error::BoxDynError;
-use sqlx::sqlite::{SqliteArgumentValue, SqliteTypeInfo};
+use sqlx::sqlite::{SqliteArgumentsBuffer, SqliteTypeInfo};
 use sqlx::{Encode, Sqlite, Type};
 
 use crate::catalog::ColumnType;
@@ -142,36 +142,22 @@ fn any(raw: &str, reading: Option<ValueInterpretation>, out: &mut Vec<u8>) -> Re
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct EncodedParameter<'c>(pub(crate) Option<&'c [u8]>);
 
-impl<'c> EncodedParameter<'c> {
-    fn argument(self) -> Option<Result<SqliteArgumentValue<'c>, BoxDynError>> {
-        let (class, rest) = self.0?.split_first()?;
-        let number = || Ok::<[u8; 8], BoxDynError>(rest.try_into()?);
-        Some(match *class {
-            INTEGER => number().map(|bytes| SqliteArgumentValue::Int64(i64::from_be_bytes(bytes) ^ i64::MIN)),
-            REAL => number().map(|bytes| SqliteArgumentValue::Double(f64::from_be_bytes(bytes))),
-            TEXT => match std::str::from_utf8(rest) {
-                Ok(text) => Ok(SqliteArgumentValue::Text(Cow::Borrowed(text))),
-                Err(error) => Err(error.into()),
-            },
-            _ => Ok(SqliteArgumentValue::Blob(Cow::Borrowed(rest))),
-        })
-    }
-}
-
 impl Type<Sqlite> for EncodedParameter<'_> {
     fn type_info() -> SqliteTypeInfo {
         <[u8] as Type<Sqlite>>::type_info()
     }
 }
 
-impl<'c> Encode<'c, Sqlite> for EncodedParameter<'c> {
-    fn encode_by_ref(&self, arguments: &mut Vec<SqliteArgumentValue<'c>>) -> Result<IsNull, BoxDynError> {
-        match self.argument().transpose()? {
-            Some(argument) => {
-                arguments.push(argument);
-                Ok(IsNull::No)
-            }
-            None => Ok(IsNull::Yes),
+impl Encode<'_, Sqlite> for EncodedParameter<'_> {
+    fn encode_by_ref(&self, arguments: &mut SqliteArgumentsBuffer) -> Result<IsNull, BoxDynError> {
+        let Some((class, rest)) = self.0.and_then(<[u8]>::split_first) else { return Ok(IsNull::Yes) };
+
+        match *class {
+            INTEGER => Encode::<Sqlite>::encode(i64::from_be_bytes(rest.try_into()?) ^ i64::MIN, arguments),
+            REAL => Encode::<Sqlite>::encode(f64::from_be_bytes(rest.try_into()?), arguments),
+            // The driver takes an `Arc<str>` as it is, and allocates twice for a `&str`.
+            TEXT => Encode::<Sqlite>::encode(Arc::<str>::from(std::str::from_utf8(rest)?), arguments),
+            _ => Encode::<Sqlite>::encode(rest, arguments),
         }
     }
 }

@@ -13,12 +13,11 @@ fn bound(kind: ColumnType, raw: &str, form: &ColumnReadOptions) -> String {
 }
 
 fn written(cell: &[u8]) -> String {
-    match EncodedParameter(Some(cell)).argument().unwrap().unwrap() {
-        SqliteArgumentValue::Int64(value) => value.to_string(),
-        SqliteArgumentValue::Double(value) => format!("{value:?}"),
-        SqliteArgumentValue::Text(text) => format!("'{text}'"),
-        SqliteArgumentValue::Blob(bytes) => format!("x'{bytes:02x?}'"),
-        other => panic!("{other:?}"),
+    match (cell[0], &cell[1..]) {
+        (INTEGER, bytes) => (i64::from_be_bytes(bytes.try_into().unwrap()) ^ i64::MIN).to_string(),
+        (REAL, bytes) => format!("{:?}", f64::from_be_bytes(bytes.try_into().unwrap())),
+        (TEXT, bytes) => format!("'{}'", std::str::from_utf8(bytes).unwrap()),
+        (_, bytes) => format!("x'{bytes:02x?}'"),
     }
 }
 

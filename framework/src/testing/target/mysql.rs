@@ -7,7 +7,7 @@ use crate::mysql::{Mysql, MysqlConfig};
 use async_trait::async_trait;
 use oncesink_engine::{Failure, TopicPartition};
 use sqlx::mysql::{MySqlConnectOptions, MySqlRow};
-use sqlx::{ConnectOptions, Connection, Executor, MySqlConnection, Row, TypeInfo, ValueRef};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Executor, MySqlConnection, Row, TypeInfo, ValueRef};
 
 use super::{ServerTarget, SqlTarget, Target, unique_name};
 
@@ -63,7 +63,9 @@ impl MysqlTarget {
     async fn create(&mut self, schema: &str) -> Result<(), Failure> {
         let database = unique_name();
         let mut connection = Self::connection(&self.server()?).await?;
-        let made = connection.execute(&*format!("CREATE DATABASE {database} CHARACTER SET utf8mb4")).await;
+        let made = connection
+            .execute(AssertSqlSafe(format!("CREATE DATABASE {database} CHARACTER SET utf8mb4")))
+            .await;
         made.map_err(|error| Failure::from(error).context(GRANT_HINT))?;
         self.made.push(database);
         connection.close().await?;
@@ -73,7 +75,7 @@ impl MysqlTarget {
             return Ok(());
         }
         let mut connection = Self::connection(&self.url()?).await?;
-        let made = connection.execute(sqlx::raw_sql(schema)).await;
+        let made = connection.execute(sqlx::raw_sql(AssertSqlSafe(schema))).await;
         made.map_err(|error| Failure::from(error).context("schema"))?;
         connection.close().await?;
         Ok(())
@@ -112,7 +114,7 @@ impl Target for MysqlTarget {
 
     async fn rows(&self) -> Result<Vec<String>, Failure> {
         let mut connection = Self::connection(&self.url()?).await?;
-        let rows = connection.fetch_all(sqlx::raw_sql(&self.rows)).await;
+        let rows = connection.fetch_all(sqlx::raw_sql(AssertSqlSafe(self.rows.as_str()))).await;
         let rows = rows.map_err(|error| Failure::from(error).context("the query of .rows(..)"))?;
         connection.close().await?;
         rows.iter().map(text).collect()
@@ -143,8 +145,11 @@ impl Target for MysqlTarget {
                 "DELETE FROM kafka_offsets WHERE ? IS NULL AND consumer_group = ? AND topic = ? AND partition_id = ?"
             }
         };
-        let tamper =
-            sqlx::query(statement).bind(offset).bind(group).bind(&*place.topic).bind(place.partition);
+        let tamper = sqlx::query(AssertSqlSafe(statement))
+            .bind(offset)
+            .bind(group)
+            .bind(&*place.topic)
+            .bind(place.partition);
         tamper.execute(&mut connection).await?;
         connection.close().await?;
         Ok(())
@@ -158,7 +163,7 @@ impl Target for MysqlTarget {
         let mut connection = Self::connection(&url).await?;
         connection.execute("SET lock_wait_timeout = 20").await?;
         while let Some(database) = self.made.last() {
-            connection.execute(&*format!("DROP DATABASE IF EXISTS {database}")).await?;
+            connection.execute(AssertSqlSafe(format!("DROP DATABASE IF EXISTS {database}"))).await?;
             self.made.pop();
         }
         connection.close().await?;

@@ -5,7 +5,7 @@ use crate::postgres::{Postgres, PostgresConfig};
 use async_trait::async_trait;
 use oncesink_engine::{Failure, TopicPartition};
 use sqlx::postgres::PgConnectOptions;
-use sqlx::{ConnectOptions, Connection, Executor, PgConnection};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Executor, PgConnection};
 
 use super::{ServerTarget, SqlTarget, Target, unique_name};
 
@@ -61,13 +61,16 @@ impl PostgresTarget {
     async fn create(&mut self, schema: &str) -> Result<(), Failure> {
         let name = unique_name();
         let mut connection = Self::connection(&self.server()?).await?;
-        let made = connection.execute(&*format!("CREATE SCHEMA {name}")).await;
+        let made = connection.execute(AssertSqlSafe(format!("CREATE SCHEMA {name}"))).await;
         made.map_err(|error| Failure::from(error).context(GRANT_HINT))?;
         self.made.push(name);
         connection.close().await?;
         self.store("kit").await?.apply(None).await?;
         let mut connection = Self::connection(&self.url()?).await?;
-        connection.execute(schema).await.map_err(|error| Failure::from(error).context("schema"))?;
+        connection
+            .execute(AssertSqlSafe(schema))
+            .await
+            .map_err(|error| Failure::from(error).context("schema"))?;
         connection.close().await?;
         Ok(())
     }
@@ -94,7 +97,7 @@ impl Target for PostgresTarget {
     async fn rows(&self) -> Result<Vec<String>, Failure> {
         let mut connection = Self::connection(&self.url()?).await?;
         let query = format!("SELECT row_to_json(r)::text FROM ({}) AS r", self.rows);
-        let rows = sqlx::query_scalar(&query).fetch_all(&mut connection).await;
+        let rows = sqlx::query_scalar(AssertSqlSafe(query.as_str())).fetch_all(&mut connection).await;
         let rows = rows.map_err(|error| Failure::from(error).context("the query of .rows(..)"))?;
         connection.close().await?;
         Ok(rows)
@@ -120,8 +123,11 @@ impl Target for PostgresTarget {
                 "DELETE FROM kafka_offsets WHERE consumer_group = $1 AND topic = $2 AND partition_id = $3 AND $4::bigint IS NULL"
             }
         };
-        let tamper =
-            sqlx::query(statement).bind(group).bind(&*place.topic).bind(place.partition).bind(offset);
+        let tamper = sqlx::query(AssertSqlSafe(statement))
+            .bind(group)
+            .bind(&*place.topic)
+            .bind(place.partition)
+            .bind(offset);
         tamper.execute(&mut connection).await?;
         connection.close().await?;
         Ok(())
@@ -135,7 +141,7 @@ impl Target for PostgresTarget {
         let mut connection = Self::connection(&url).await?;
         connection.execute("SET lock_timeout = '20s'; SET client_min_messages = warning").await?;
         while let Some(schema) = self.made.last() {
-            connection.execute(&*format!("DROP SCHEMA IF EXISTS {schema} CASCADE")).await?;
+            connection.execute(AssertSqlSafe(format!("DROP SCHEMA IF EXISTS {schema} CASCADE"))).await?;
             self.made.pop();
         }
         connection.close().await?;

@@ -7,7 +7,7 @@ use crate::sqlite::{Sqlite, SqliteConfig};
 use async_trait::async_trait;
 use oncesink_engine::{Failure, TopicPartition};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
-use sqlx::{ConnectOptions, Connection, Executor, Row, SqliteConnection, TypeInfo, ValueRef};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Executor, Row, SqliteConnection, TypeInfo, ValueRef};
 
 use super::{SqlTarget, Target, unique_name};
 
@@ -44,7 +44,10 @@ impl SqliteTarget {
         self.file = self.folder.join(format!("{}.db", unique_name()));
         self.store("kit").await?.apply(None).await?;
         let mut connection = self.connection().await?;
-        connection.execute(schema).await.map_err(|error| Failure::from(error).context("schema"))?;
+        connection
+            .execute(AssertSqlSafe(schema))
+            .await
+            .map_err(|error| Failure::from(error).context("schema"))?;
         connection.close().await?;
         Ok(())
     }
@@ -71,7 +74,7 @@ impl Target for SqliteTarget {
 
     async fn rows(&self) -> Result<Vec<String>, Failure> {
         let mut connection = self.connection().await?;
-        let rows = connection.fetch_all(&*self.rows).await;
+        let rows = connection.fetch_all(AssertSqlSafe(self.rows.as_str())).await;
         let rows = rows.map_err(|error| Failure::from(error).context("the query of .rows(..)"))?;
         connection.close().await?;
         rows.iter().map(text).collect()
@@ -97,8 +100,11 @@ impl Target for SqliteTarget {
                 "DELETE FROM kafka_offsets WHERE consumer_group = ?1 AND topic = ?2 AND partition_id = ?3 AND ?4 IS NULL"
             }
         };
-        let tamper =
-            sqlx::query(statement).bind(group).bind(&*place.topic).bind(place.partition).bind(offset);
+        let tamper = sqlx::query(AssertSqlSafe(statement))
+            .bind(group)
+            .bind(&*place.topic)
+            .bind(place.partition)
+            .bind(offset);
         tamper.execute(&mut connection).await?;
         connection.close().await?;
         Ok(())

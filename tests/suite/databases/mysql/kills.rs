@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use oncesink::sqlx::Executor;
+use oncesink::sqlx::{AssertSqlSafe, Executor};
 use oncesink_test_support::eventually_within;
 
 use crate::delivery::rebalance::load::Load;
@@ -54,7 +54,7 @@ async fn kill_one_session(pipeline: &TestPipeline<Mysql>) -> usize {
     let Some(one) = open.first() else { return 0 };
     // The session may already have ended.
     let kill = format!("KILL {}", one.session);
-    usize::from(pipeline.schema.database.root().await.execute(&*kill).await.is_ok())
+    usize::from(pipeline.schema.database.root().await.execute(AssertSqlSafe(kill)).await.is_ok())
 }
 
 #[tokio::test(flavor = "multi_thread")]

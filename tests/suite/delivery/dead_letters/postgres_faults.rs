@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use oncesink::sqlx::AssertSqlSafe;
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::Schema;
 use oncesink_test_support::process::Line;
@@ -198,9 +199,12 @@ async fn missing_or_locked_table_dead_letters_no_good_record() {
     wait_for_rows_and_dead_letters(&pipeline, &[(0, 75)]).await;
 
     let mut lock = pipeline.schema.connection().await;
-    oncesink::sqlx::Executor::execute(&mut lock, &*format!("BEGIN; LOCK TABLE \"{topic}\" IN SHARE MODE"))
-        .await
-        .unwrap();
+    oncesink::sqlx::Executor::execute(
+        &mut lock,
+        AssertSqlSafe(format!("BEGIN; LOCK TABLE \"{topic}\" IN SHARE MODE")),
+    )
+    .await
+    .unwrap();
     let records = records_with_bad(&mut pipeline, 1, 100, &[75]);
     pipeline.kafka.produce(&topic, records).await;
     tokio::time::sleep(Duration::from_millis(1_500)).await;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink::postgres::{Postgres, PostgresConfig, Tx};
+use oncesink::sqlx::AssertSqlSafe;
 use oncesink::{
     BadRecord, Batch, BatchLimits, Class, ConfigSource, Encoded, Failure, Reason, Sink, SinkError,
     SinkOutcome, SinkSettings, SinkTask, Written, async_trait, sqlx,
@@ -62,7 +63,7 @@ impl Sink<Postgres> for FaultySink {
         );
         let partitions: Vec<i32> = batch.records().map(|record| record.partition()).collect();
         let offsets: Vec<i64> = batch.records().map(|record| record.offset()).collect();
-        sqlx::query(&insert).bind(&partitions).bind(&offsets).execute(tx.sql()).await?;
+        sqlx::query(AssertSqlSafe(insert)).bind(&partitions).bind(&offsets).execute(tx.sql()).await?;
 
         let statement = match self.0.fault {
             Fault::Commits => "COMMIT",

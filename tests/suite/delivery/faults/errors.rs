@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use oncesink::sqlx::AssertSqlSafe;
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::{Schema, with_address};
 use oncesink_test_support::proxy::{Action, Point};
@@ -247,7 +248,7 @@ async fn deadlock_with_another_transaction_loses_no_rows() {
 
     let mut other_session = pipeline.schema.connection().await;
     let mut run = async |sql: &str| {
-        oncesink::sqlx::Executor::execute(&mut other_session, sql)
+        oncesink::sqlx::Executor::execute(&mut other_session, AssertSqlSafe(sql))
             .await
             .expect("the statement of the other transaction should succeed")
     };

@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use oncesink::sqlx::{self, Executor, MySqlConnection};
+use oncesink::sqlx::{self, AssertSqlSafe, Executor, MySqlConnection};
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::mysql::{MysqlServer, Transaction};
 use oncesink_test_support::process::Process;
@@ -63,7 +63,7 @@ async fn block_sink(pipeline: &TestPipeline<Mysql>, partition: usize) -> MySqlCo
     let hold = format!(
         "START TRANSACTION; INSERT INTO ballast (text) VALUES {rows}; SELECT n FROM counts WHERE partition_id = {partition} FOR UPDATE"
     );
-    other_session.execute(sqlx::raw_sql(&hold)).await.expect("locking the counter row");
+    other_session.execute(sqlx::raw_sql(AssertSqlSafe(hold))).await.expect("locking the counter row");
 
     let waits = |open: &Vec<Transaction>| open.iter().any(|open| open.waits);
     eventually_within(TIMEOUT, || pipeline.schema.database.transactions(), waits).await;
@@ -107,7 +107,7 @@ async fn lock_timeouts_and_deadlocks_neither_lose_nor_duplicate_upserts() {
             );
             // The test gets the lock if the sink's transaction was the deadlock victim, or had already timed
             // out.
-            let got_lock = other_session.execute(&*lock_offset_row).await.is_ok();
+            let got_lock = other_session.execute(AssertSqlSafe(lock_offset_row)).await.is_ok();
             victims += usize::from(got_lock && deadlocks(&pipeline).await > deadlocks_before);
         }
         other_session.execute("ROLLBACK").await.expect("releasing the locks");

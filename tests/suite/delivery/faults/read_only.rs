@@ -1,5 +1,6 @@
 //! The sink disconnects from a read-only server, and waits until it is writable.
 
+use oncesink::sqlx::AssertSqlSafe;
 use oncesink_test_support::eventually_within;
 use oncesink_test_support::postgres::PostgresServer;
 
@@ -12,7 +13,7 @@ const WRITABLE: &str = "SET default_transaction_read_only = off";
 async fn execute_all(server: &PostgresServer, statements: &[&str]) {
     let mut connection = server.connection().await;
     for statement in std::iter::once(&WRITABLE).chain(statements) {
-        oncesink::sqlx::Executor::execute(&mut connection, *statement)
+        oncesink::sqlx::Executor::execute(&mut connection, AssertSqlSafe(*statement))
             .await
             .expect("the statement should succeed");
     }

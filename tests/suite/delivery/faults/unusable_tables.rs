@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use oncesink::sqlx::AssertSqlSafe;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::{eventually_within, unique};
 
@@ -79,7 +80,9 @@ async fn locked_table_blocks_only_its_own_topic() {
     let began = Instant::now();
     let mut other_session = topics.pipeline.schema.connection().await;
     let lock = format!("BEGIN; LOCK TABLE \"{}\" IN ACCESS EXCLUSIVE MODE", topics.second);
-    oncesink::sqlx::Executor::execute(&mut other_session, &*lock).await.expect("locking the table");
+    oncesink::sqlx::Executor::execute(&mut other_session, AssertSqlSafe(lock))
+        .await
+        .expect("locking the table");
     let table_retries =
         async || metric::sum(&address, "oncesink_retries_total", &["class=\"sick_object\""]).await;
     while table_retries().await < 5.0 {

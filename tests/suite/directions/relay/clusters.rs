@@ -1,6 +1,6 @@
 //! The order of events that the application writes on another node than the one that the relay reads.
 
-use oncesink::sqlx::Executor;
+use oncesink::sqlx::{AssertSqlSafe, Executor};
 use oncesink_test_support::eventually;
 use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::scrape::Http;
@@ -32,11 +32,11 @@ async fn commit_late(nodes: &[MysqlServer], remark: &str) {
     let on_other_node = async || {
         let mut connection = nodes[1].connection().await;
         let probe = format!("USE {}; SELECT 1 FROM oncesink_outbox", database.name());
-        connection.execute(&*probe).await.ok().map(|_| connection)
+        connection.execute(AssertSqlSafe(probe)).await.ok().map(|_| connection)
     };
     let mut slow = eventually(TIMEOUT, on_other_node).await;
-    slow.execute(&*format!("BEGIN; {}", events(1..=1))).await.unwrap();
-    eventually(TIMEOUT, on_other_node).await.execute(&*events(2..=10)).await.unwrap();
+    slow.execute(AssertSqlSafe(format!("BEGIN; {}", events(1..=1)))).await.unwrap();
+    eventually(TIMEOUT, on_other_node).await.execute(AssertSqlSafe(events(2..=10))).await.unwrap();
     pipeline.wait_for_outbox_rows(9).await;
 
     let relay = pipeline.run();
@@ -46,7 +46,7 @@ async fn commit_late(nodes: &[MysqlServer], remark: &str) {
     let http = Http::of(&relay).await;
     let scans = async || http.scrape().await.sum("oncesink_relay_look_seconds_count", &[]);
     eventually_within(TIMEOUT, scans, |scans| *scans >= 16.0).await;
-    slow.execute(&*format!("COMMIT; {}", events(11..=11))).await.unwrap();
+    slow.execute(AssertSqlSafe(format!("COMMIT; {}", events(11..=11)))).await.unwrap();
     let published = async || pipeline.kafka.read_committed(&pipeline.topic()).await.len();
     eventually_within(TIMEOUT, published, |count| *count >= 11).await;
     pipeline.assert_published_once(1..=11).await;

@@ -3,7 +3,7 @@
 use oncesink::mysql::Mysql as Store;
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::sqlx::mysql::MySqlRow;
-use oncesink::sqlx::{self, Column, Executor, MySqlConnection, Row, TypeInfo, ValueRef};
+use oncesink::sqlx::{self, AssertSqlSafe, Column, Executor, MySqlConnection, Row, TypeInfo, ValueRef};
 use oncesink_test_support::Servers;
 use oncesink_test_support::mysql::Database as TestDatabaseServer;
 
@@ -65,7 +65,7 @@ impl CaseDatabase for Mysql {
 
     async fn execute(&self, sql: &str) {
         let sql = self.named(sql);
-        let ran = self.connection().await.execute(sqlx::raw_sql(&sql)).await;
+        let ran = self.connection().await.execute(sqlx::raw_sql(AssertSqlSafe(sql.as_str()))).await;
         ran.unwrap_or_else(|error| panic!("{sql}: {error}"));
     }
 
@@ -73,7 +73,7 @@ impl CaseDatabase for Mysql {
         let query = self.named(query);
         let mut connection = self.connection().await;
         // Without parameters, the server uses the text protocol.
-        let rows = connection.fetch_all(sqlx::raw_sql(&query)).await;
+        let rows = connection.fetch_all(sqlx::raw_sql(AssertSqlSafe(query.as_str()))).await;
         let rows = rows.unwrap_or_else(|error| panic!("{query}: {error}"));
         let Some(first) = rows.first() else { return Vec::new() };
         let bytes = if (0..first.len()).any(|column| may_be_bytes(first, column)) {
@@ -104,7 +104,10 @@ fn may_be_bytes(row: &MySqlRow, column: usize) -> bool {
 /// Returns whether each column of a query is really binary, by creating a table from the query.
 async fn bytes(connection: &mut MySqlConnection, query: &str) -> Vec<bool> {
     let shape = format!("CREATE TEMPORARY TABLE shape AS SELECT * FROM ({query}) AS asked LIMIT 0");
-    connection.execute(sqlx::raw_sql(&shape)).await.unwrap_or_else(|error| panic!("{shape}: {error}"));
+    connection
+        .execute(sqlx::raw_sql(AssertSqlSafe(shape.as_str())))
+        .await
+        .unwrap_or_else(|error| panic!("{shape}: {error}"));
     let columns = connection.fetch_all(sqlx::raw_sql("SHOW COLUMNS FROM shape")).await.unwrap();
     let is_bytes = |name: &str| name.ends_with("blob") || name.contains("binary(");
     columns.iter().map(|row| is_bytes(&row.get_unchecked::<String, _>(1))).collect()

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::sqlite::{Sqlite as Store, SqliteConfig};
 use oncesink::sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
-use oncesink::sqlx::{ConnectOptions, Executor, Row, SqliteConnection, TypeInfo, ValueRef};
+use oncesink::sqlx::{AssertSqlSafe, ConnectOptions, Executor, Row, SqliteConnection, TypeInfo, ValueRef};
 
 use super::case::Database;
 use super::database::CaseDatabase;
@@ -37,11 +37,15 @@ impl CaseDatabase for Sqlite {
     }
 
     async fn execute(&self, sql: &str) {
-        self.connection().await.execute(sql).await.unwrap_or_else(|error| panic!("{sql}: {error}"));
+        self.connection()
+            .await
+            .execute(AssertSqlSafe(sql))
+            .await
+            .unwrap_or_else(|error| panic!("{sql}: {error}"));
     }
 
     async fn rows(&self, query: &str) -> Vec<String> {
-        let rows = self.connection().await.fetch_all(query).await;
+        let rows = self.connection().await.fetch_all(AssertSqlSafe(query)).await;
         let rows = rows.unwrap_or_else(|error| panic!("{query}: {error}"));
         rows.iter()
             .map(|row| (0..row.len()).map(|column| cell(row, column)).collect::<Vec<_>>().join("|"))

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use oncesink::sqlx::AssertSqlSafe;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::scrape::{Http, Scrape};
 
@@ -154,7 +155,7 @@ async fn lag_in_seconds_is_the_age_of_the_first_unwritten_record() {
 
 async fn sqlx_execute(connection: &mut oncesink::sqlx::PgConnection, sql: &str) {
     use oncesink::sqlx::Executor;
-    connection.execute(sql).await.unwrap();
+    connection.execute(AssertSqlSafe(sql)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,6 +1,6 @@
 //! A batch job waits for a problem that can end by itself, and for no other.
 
-use oncesink::sqlx::Executor;
+use oncesink::sqlx::{AssertSqlSafe, Executor};
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::scrape::Http;
 use serde_json::json;
@@ -34,7 +34,9 @@ async fn a_job_waits_for_a_locked_table() {
     let mut pipeline = TestPipeline::new("job_locked", 1).await;
     pipeline.produce(RECORDS_PER_PARTITION).await;
     let mut lock = pipeline.schema.connection().await;
-    lock.execute(&*format!("BEGIN; LOCK TABLE \"{}\" IN SHARE MODE", pipeline.topic)).await.unwrap();
+    lock.execute(AssertSqlSafe(format!("BEGIN; LOCK TABLE \"{}\" IN SHARE MODE", pipeline.topic)))
+        .await
+        .unwrap();
     let job = pipeline.command(&["run", "--until-end"]).start();
     let http = Http::of(&job).await;
     http.scrape_until(TIMEOUT, |scrape| scrape.sum("oncesink_lag_seconds", &[]) > 25.0).await;

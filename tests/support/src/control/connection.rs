@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use sqlx::{QueryBuilder, Row};
+use sqlx::{AssertSqlSafe, QueryBuilder, Row};
 
 use super::{Fetched, Rows, TOPIC};
 use crate::database::Session;
@@ -29,11 +29,11 @@ impl Session {
                     ON CONFLICT (topic, partition_id) DO UPDATE SET owner = EXCLUDED.owner RETURNING last_offset";
         match self {
             Self::Postgres(connection) => {
-                let upsert = sqlx::query(upsert).bind(TOPIC).bind(partition).bind(owner);
+                let upsert = sqlx::query(AssertSqlSafe(upsert)).bind(TOPIC).bind(partition).bind(owner);
                 upsert.fetch_one(connection).await?.try_get(0)
             }
             Self::Sqlite(connection) => {
-                let upsert = sqlx::query(upsert).bind(TOPIC).bind(partition).bind(owner);
+                let upsert = sqlx::query(AssertSqlSafe(upsert)).bind(TOPIC).bind(partition).bind(owner);
                 upsert.fetch_one(connection).await?.try_get(0)
             }
             Self::Mysql(connection) => {
@@ -95,7 +95,7 @@ impl Session {
                      FROM UNNEST($1::int[], $2::bigint[], $3::bigint[], $4::text[], $5::text[]) AS r (p, s, c, a, n){}",
                     if upsert { ON_CONFLICT } else { "" }
                 );
-                sqlx::query(&insert)
+                sqlx::query(AssertSqlSafe(insert.as_str()))
                     .bind(chunk.iter().map(|(_, order)| order.partition_id).collect::<Vec<_>>())
                     .bind(chunk.iter().map(|(_, order)| order.seq).collect::<Vec<_>>())
                     .bind(chunk.iter().map(|(_, order)| order.customer).collect::<Vec<_>>())
@@ -140,17 +140,17 @@ impl Session {
                      ON CONFLICT (topic, partition_id) DO UPDATE SET last_offset = EXCLUDED.last_offset";
         match self {
             Self::Postgres(connection) => {
-                let upsert = sqlx::query(upsert).bind(TOPIC).bind(partition).bind(offset);
+                let upsert = sqlx::query(AssertSqlSafe(upsert)).bind(TOPIC).bind(partition).bind(offset);
                 upsert.execute(connection).await.map(drop)
             }
             Self::Sqlite(connection) => {
-                let upsert = sqlx::query(upsert).bind(TOPIC).bind(partition).bind(offset);
+                let upsert = sqlx::query(AssertSqlSafe(upsert)).bind(TOPIC).bind(partition).bind(offset);
                 upsert.execute(connection).await.map(drop)
             }
             Self::Mysql(connection) => {
                 let upsert = "INSERT INTO kafka_offsets (topic, partition_id, last_offset) VALUES (?, ?, ?)
                              ON DUPLICATE KEY UPDATE last_offset = VALUES(last_offset)";
-                let upsert = sqlx::query(upsert).bind(TOPIC).bind(partition).bind(offset);
+                let upsert = sqlx::query(AssertSqlSafe(upsert)).bind(TOPIC).bind(partition).bind(offset);
                 upsert.execute(connection).await.map(drop)
             }
         }

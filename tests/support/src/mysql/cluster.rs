@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 
 use super::MysqlServer;
 use super::installed::Installed;
@@ -101,7 +101,7 @@ impl MysqlServer {
     /// Waits until a SHOW statement returns this value.
     async fn wait_for(&self, show: &str, value: &str) {
         let has_value = async || {
-            let row = self.connection().await.fetch_one(show).await.ok()?;
+            let row = self.connection().await.fetch_one(AssertSqlSafe(show)).await.ok()?;
             (row.get_unchecked::<String, _>(1) == value).then_some(())
         };
         eventually(DEADLINE, has_value).await;

@@ -1,7 +1,7 @@
 //! A database for one test, with an account that is restricted to it, and methods for queries.
 
 use sqlx::mysql::{MySqlPoolOptions, MySqlRow};
-use sqlx::{Executor, MySql, MySqlConnection, MySqlPool, Row, Type};
+use sqlx::{AssertSqlSafe, Executor, MySql, MySqlConnection, MySqlPool, Row, Type};
 use uuid::Uuid;
 
 use super::Mysql;
@@ -37,7 +37,10 @@ impl Database {
              CREATE USER '{account}'@'%' IDENTIFIED {plugin} BY '{PASSWORD}';
              GRANT ALL PRIVILEGES ON {name}.* TO '{account}'@'%'"
         );
-        connection.execute(sqlx::raw_sql(&sql)).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+        connection
+            .execute(sqlx::raw_sql(AssertSqlSafe(sql.as_str())))
+            .await
+            .unwrap_or_else(|e| panic!("{sql}: {e}"));
 
         let url = url::with_account(&server.within(&name), &account, PASSWORD);
         let pool = MySqlPoolOptions::new()
@@ -98,7 +101,11 @@ impl Database {
 
     /// Runs statements as the administrator.
     pub async fn execute_as_root(&self, sql: &str) {
-        self.root().await.execute(sqlx::raw_sql(sql)).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+        self.root()
+            .await
+            .execute(sqlx::raw_sql(AssertSqlSafe(sql)))
+            .await
+            .unwrap_or_else(|e| panic!("{sql}: {e}"));
     }
 
     /// Installs a trigger that rejects any rewind of a stored offset that no event records.
@@ -144,7 +151,7 @@ impl Database {
 /// Runs statements on a connection of the pool, and returns their rows.
 pub async fn fetch_rows(pool: &MySqlPool, sql: &str) -> Vec<MySqlRow> {
     let mut connection = pool.acquire().await.unwrap_or_else(|e| panic!("{sql}: {e}"));
-    let rows = connection.fetch_all(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+    let rows = connection.fetch_all(AssertSqlSafe(sql)).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
     // A dropped connection returns to the pool too late for the next query, which would open another one.
     connection.return_to_pool().await;
     rows
@@ -157,6 +164,6 @@ async fn cheapest_authentication(connection: &mut MySqlConnection) -> &'static s
     let sql = "SELECT 1 FROM information_schema.PLUGINS
                WHERE PLUGIN_NAME = 'mysql_native_password' AND PLUGIN_STATUS = 'ACTIVE'
                  AND VERSION() NOT LIKE '%MariaDB%'";
-    let found = connection.fetch_all(sql).await.expect("listing the plugins");
+    let found = connection.fetch_all(AssertSqlSafe(sql)).await.expect("listing the plugins");
     if found.is_empty() { "" } else { "WITH mysql_native_password" }
 }

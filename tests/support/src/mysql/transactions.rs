@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 
 use super::Database;
 
@@ -37,7 +37,7 @@ impl Database {
         let sessions = format!(
             "SELECT ID, COMMAND, COALESCE(INFO, '') FROM information_schema.PROCESSLIST WHERE USER = '{account}'"
         );
-        let sessions = root.fetch_all(&*sessions).await.expect("the sessions");
+        let sessions = root.fetch_all(AssertSqlSafe(sessions.as_str())).await.expect("the sessions");
         sessions
             .iter()
             .filter_map(|row| {

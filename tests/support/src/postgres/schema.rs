@@ -1,7 +1,7 @@
 //! A schema for one test, with a URL that selects it, and methods for queries.
 
 use sqlx::postgres::{PgPoolOptions, PgRow};
-use sqlx::{Executor, PgConnection, PgPool, Postgres as Database, Row, Type};
+use sqlx::{AssertSqlSafe, Executor, PgConnection, PgPool, Postgres as Database, Row, Type};
 
 use super::{Postgres, guard};
 use crate::database::TIMEOUT;
@@ -36,7 +36,7 @@ impl Schema {
     pub async fn in_new_database(postgres: &Postgres, prefix: &str) -> Self {
         let database = crate::unique(prefix);
         let create = format!("CREATE DATABASE {database} TEMPLATE template0");
-        postgres.connection().await.execute(&*create).await.expect("creating a database");
+        postgres.connection().await.execute(AssertSqlSafe(create)).await.expect("creating a database");
 
         let url = url::with_database(postgres.url(), &database);
         let pool = PgPoolOptions::new()
@@ -107,7 +107,7 @@ impl Schema {
     /// Returns all rows of a query.
     pub async fn rows(&self, sql: &str) -> Vec<PgRow> {
         let mut connection = self.pool.acquire().await.unwrap_or_else(|e| panic!("{sql}: {e}"));
-        let rows = connection.fetch_all(sql).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
+        let rows = connection.fetch_all(AssertSqlSafe(sql)).await.unwrap_or_else(|e| panic!("{sql}: {e}"));
         // A dropped connection returns to the pool too late for the next query, and connecting costs as much
         // as a hundred queries.
         connection.return_to_pool().await;

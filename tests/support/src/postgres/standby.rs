@@ -4,6 +4,7 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 
 use nix::sys::signal::Signal;
+use sqlx::AssertSqlSafe;
 
 use super::PostgresServer;
 use super::server::{account, program, run, unprivileged};
@@ -61,7 +62,7 @@ impl PostgresServer {
     }
 
     async fn execute_statement(&self, sql: &str) {
-        sqlx::Executor::execute(&mut self.connection().await, sql)
+        sqlx::Executor::execute(&mut self.connection().await, AssertSqlSafe(sql))
             .await
             .unwrap_or_else(|error| panic!("{sql}: {error}"));
     }

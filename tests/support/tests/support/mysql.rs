@@ -2,7 +2,7 @@
 
 use oncesink_test_support::Servers;
 use oncesink_test_support::mysql::{Mysql, MysqlServer};
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 #[tokio::test]
 async fn an_ordinary_account_sees_its_own_database_only() {
@@ -18,7 +18,7 @@ async fn an_ordinary_account_sees_its_own_database_only() {
     assert_eq!(one.column::<i64>("SELECT seq FROM orders ORDER BY seq").await, [1, 2, 3]);
 
     let sql = format!("SELECT * FROM {}.orders", other.name());
-    one.connection().await.execute(&*sql).await.unwrap_err();
+    one.connection().await.execute(AssertSqlSafe(sql)).await.unwrap_err();
 
     let (url, name) = one.unprivileged_account().await;
     one.execute_as_root(&format!("GRANT SELECT ON orders TO {name}")).await;

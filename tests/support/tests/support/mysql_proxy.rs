@@ -5,7 +5,7 @@ use std::time::Duration;
 use oncesink_test_support::mysql::{Database, Mysql, MysqlServer};
 use oncesink_test_support::proxy::{Action, Cut, Point, Proxy};
 use oncesink_test_support::{Servers, eventually};
-use sqlx::{Executor, MySqlConnection};
+use sqlx::{AssertSqlSafe, Executor, MySqlConnection};
 
 const DEADLINE: Duration = Duration::from_secs(120);
 
@@ -22,9 +22,9 @@ async fn insert_and_commit(connection: &mut MySqlConnection, commit: &str) -> sq
     // XA transaction ids must be unique across all databases of a server, so this one contains the test's
     // name. MySQL limits it to 64 bytes.
     let xid = format!("'x{}'", std::thread::current().name().unwrap_or_default());
-    connection.execute(sqlx::raw_sql(&begin.replace("'x'", &xid))).await?;
+    connection.execute(sqlx::raw_sql(AssertSqlSafe(begin.replace("'x'", &xid)))).await?;
     sqlx::query("INSERT INTO t (n) VALUES (?)").bind(1).execute(&mut *connection).await?;
-    connection.execute(sqlx::raw_sql(&commit.replace("'x'", &xid))).await.map(drop)
+    connection.execute(sqlx::raw_sql(AssertSqlSafe(commit.replace("'x'", &xid)))).await.map(drop)
 }
 
 /// The statements that the proxy must recognise as a COMMIT.

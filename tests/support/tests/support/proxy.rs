@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use oncesink_test_support::postgres::{Postgres, Schema};
 use oncesink_test_support::proxy::{Action, Cut, DelayProxy, Point, Proxy};
 use oncesink_test_support::{Servers, eventually};
-use sqlx::{Connection, Executor, PgConnection};
+use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection};
 
 const DEADLINE: Duration = Duration::from_secs(120);
 
@@ -91,7 +91,7 @@ async fn multi_statement_and_prepared_commits_are_cut_too() {
 
         // The second variant uses Parse, Bind and Execute.
         let outcome = if text == "COMMIT" {
-            sqlx::query(text).execute(&mut connection).await.map(drop)
+            sqlx::query(AssertSqlSafe(text)).execute(&mut connection).await.map(drop)
         } else {
             connection.execute(text).await.map(drop)
         };
@@ -224,7 +224,7 @@ async fn each_round_trip_is_delayed_and_counted_once_whatever_its_size() {
 
     let long_request = format!("SELECT length('{}')", "x".repeat(1_000_000));
     for sql in ["SELECT 1; SELECT 2", "SELECT repeat('x', 1000000)", &long_request] {
-        connection.execute(sql).await.unwrap();
+        connection.execute(AssertSqlSafe(sql)).await.unwrap();
     }
 
     assert_eq!(proxy.round_trips() - before, 3);

@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use oncesink_engine::Failure;
 use sqlx::mysql::MySqlRow;
-use sqlx::{Executor, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 
 use super::SqlExecutor;
 use crate::store::guard::{ENDINGS, GuardedConnection};
@@ -56,17 +56,22 @@ impl SqlExecutor {
 #[async_trait]
 impl GuardedConnection for SqlExecutor {
     async fn run_script(&mut self, script: &str) -> Result<(), Failure> {
-        self.connection().execute(script).await?;
+        self.connection().execute(AssertSqlSafe(script)).await?;
         Ok(())
     }
 
     async fn holds(&mut self, condition: &str) -> Result<bool, Failure> {
-        Ok(!self.connection().fetch_all(&*format!("SELECT 1 FROM DUAL WHERE {condition}")).await?.is_empty())
+        Ok(!self
+            .connection()
+            .fetch_all(AssertSqlSafe(format!("SELECT 1 FROM DUAL WHERE {condition}")))
+            .await?
+            .is_empty())
     }
 
     async fn endings(&mut self) -> Result<[u64; 3], Failure> {
         let before = self.counters_at_start.unwrap_or_default().endings;
-        let now = Counters::read(&self.connection().fetch_all(&*Counters::query()).await?)?.endings;
+        let now =
+            Counters::read(&self.connection().fetch_all(AssertSqlSafe(Counters::query())).await?)?.endings;
         Ok(std::array::from_fn(|index| now[index].saturating_sub(before[index])))
     }
 }

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 
 use oncesink_engine::internal::FailureCause;
 use oncesink_engine::{Class, Failure};
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 use super::SqlExecutor;
 use super::counters::{ROLLBACK_COUNT, rollback_count};
@@ -78,7 +78,7 @@ impl SqlExecutor {
         };
 
         self.tracker.open = true;
-        let count = self.connection().fetch_all(&*text).await.and_then(rollback_count);
+        let count = self.connection().fetch_all(AssertSqlSafe(text)).await.and_then(rollback_count);
         self.tracker.open = false;
         let count = count.inspect_err(|error| self.tracker.note(error))?;
 

@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use oncesink_engine::internal::FailureCause;
 use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::{Class, Failure, SinkError};
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 use super::{Protection, Tx};
 use crate::error_numbers::{
@@ -82,5 +82,5 @@ impl TransactionProbe for Tx {
 /// Returns whether the transaction is still open, by rolling back to its savepoint. Use it only after an
 /// unrecovered error, when the work of the transaction is lost anyway.
 async fn try_rollback_to_savepoint(tx: &mut Tx) -> bool {
-    tx.connection().execute(&*format!("ROLLBACK TO SAVEPOINT {SAVEPOINT_NAME}")).await.is_ok()
+    tx.connection().execute(AssertSqlSafe(format!("ROLLBACK TO SAVEPOINT {SAVEPOINT_NAME}"))).await.is_ok()
 }

@@ -5,6 +5,7 @@ use oncesink::mysql::{Mysql, MysqlConfig};
 use oncesink::plan::Config;
 use oncesink::store::Store;
 use oncesink_mysql::Tables;
+use sqlx::AssertSqlSafe;
 
 use crate::fixture::{Fixture, batch, failure};
 
@@ -58,7 +59,7 @@ async fn temporary_table_of_the_same_name_is_detected_on_mysql() {
     let sink = fixture.open("{}", &["t"]).await.unwrap();
     let shadow = format!("CREATE TEMPORARY TABLE {}.t (id bigint, v varchar(9))", fixture.database.name());
     let mut tx = fixture.begin().await;
-    oncesink::sqlx::query(&shadow).execute(tx.sql()).await.unwrap();
+    oncesink::sqlx::query(AssertSqlSafe(shadow)).execute(tx.sql()).await.unwrap();
 
     let opened = Tables::open(&Config::default(), &["t".to_owned()], &mut tx).await;
     let found = failure(opened.unwrap_err());

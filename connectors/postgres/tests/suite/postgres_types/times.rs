@@ -2,6 +2,7 @@
 
 use oncesink::Reason::{NotATime, OutOfRange};
 use proptest::prelude::*;
+use sqlx::AssertSqlSafe;
 
 use crate::fixture::{Fixture, batch};
 use crate::properties::check_reading;
@@ -223,7 +224,7 @@ fn intervals_printed_by_the_server_round_trip() {
         for style in ["postgres", "iso_8601"] {
             let texts: Vec<String> = {
                 let mut connection = fixture.schema.connection().await;
-                oncesink::sqlx::query(&format!("SET intervalstyle = {style}")).execute(&mut connection).await.unwrap();
+                oncesink::sqlx::query(AssertSqlSafe(format!("SET intervalstyle = {style}"))).execute(&mut connection).await.unwrap();
                 oncesink::sqlx::query_scalar(
                     "SELECT make_interval(months => ((random() - 0.5) * 1000)::integer, days => ((random() - 0.5) * 1000)::integer,
                             secs => round(((random() - 0.5) * 1e6)::numeric, 6)::double precision)::text FROM generate_series(1, 500)

@@ -4,7 +4,7 @@ use oncesink::mysql::{Mysql, MysqlConfig};
 use oncesink::store::Store;
 use oncesink::{Class, Failure, Reason, Statements};
 use oncesink_test_support::mysql::MysqlServer;
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 use super::StoreFixture;
 
@@ -20,7 +20,7 @@ const TABLES: &str = "
 async fn failure_of(fixture: &StoreFixture, sql: &str) -> Failure {
     let store = fixture.impatient_store();
     let mut tx = store.begin(store.connect().await.unwrap(), Statements::Foreign).await.unwrap();
-    let failure = Failure::from(tx.sql().execute(sql).await.expect_err(sql));
+    let failure = Failure::from(tx.sql().execute(AssertSqlSafe(sql)).await.expect_err(sql));
     assert!(failure.session_alive, "{sql}: {failure}");
     assert!(store.rollback(tx).await.is_some(), "{sql}");
 

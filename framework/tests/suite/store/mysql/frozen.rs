@@ -8,7 +8,7 @@ use oncesink::mysql::Mysql;
 use oncesink::store::{Claim, Store};
 use oncesink_test_support::eventually;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 use super::{DEADLINE, StoreFixture, expect_claimed, step, wanted};
 
@@ -72,7 +72,7 @@ async fn server_timeout_releases_the_locks_of_a_frozen_client() {
             tokio::select! {
                 biased;
                 _ = proxy.wait_for(|seen| seen.stalls == 1) => {}
-                sent = tx.sql().execute(&*long) => panic!("the statement did not stall: {sent:?}"),
+                sent = tx.sql().execute(AssertSqlSafe(long)) => panic!("the statement did not stall: {sent:?}"),
             }
         }
         let claim = claim_when_free(&fixture, &claimer, false).await;

@@ -7,7 +7,7 @@ use oncesink::mysql::{Mysql, Tx};
 use oncesink::store::Store;
 use oncesink::{Class, CommitFailure, Failure, Statements};
 use oncesink_test_support::eventually;
-use sqlx::{Executor, MySqlConnection};
+use sqlx::{AssertSqlSafe, Executor, MySqlConnection};
 
 use super::{DEADLINE, StoreFixture};
 
@@ -121,9 +121,14 @@ async fn data_error_hidden_by_ignore_is_still_a_bad_record() {
             .map(|_| "(1, NULL, 1, 'abc', NULL)".to_owned())
             .collect();
         let insert = format!("INSERT IGNORE INTO dates VALUES {}, ", duplicates.join(", "));
-        sqlx::query(&format!("{insert}(?, NULL, 1, 'abc', NULL)")).bind(2).execute(tx.sql()).await.unwrap();
+        sqlx::query(AssertSqlSafe(format!("{insert}(?, NULL, 1, 'abc', NULL)")))
+            .bind(2)
+            .execute(tx.sql())
+            .await
+            .unwrap();
         tx.sql().execute("DELETE FROM dates").await.unwrap();
-        let failure = Failure::from(tx.sql().execute(&*format!("{insert}({row})")).await.expect_err(row));
+        let failure =
+            Failure::from(tx.sql().execute(AssertSqlSafe(format!("{insert}({row})"))).await.expect_err(row));
         assert_eq!(failure.class, Class::BadRecord, "{row}: {failure}");
         assert!(!failure.to_string().contains("secret"), "{failure}");
         assert_eq!(failure.data.and_then(|data| data.column).as_deref(), column, "{row}");
@@ -239,7 +244,8 @@ async fn lose_a_deadlock(fixture: &StoreFixture, tx: &mut Tx, sql: &str) -> Resu
         .await;
         other.execute("UPDATE held SET n = 2 WHERE id = 1").await.unwrap();
     };
-    let (result, ()) = tokio::join!(async { tx.sql().execute(sql).await.map(drop) }, complete_deadlock);
+    let (result, ()) =
+        tokio::join!(async { tx.sql().execute(AssertSqlSafe(sql)).await.map(drop) }, complete_deadlock);
     result
 }
 

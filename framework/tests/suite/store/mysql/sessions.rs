@@ -9,7 +9,7 @@ use oncesink_test_support::Servers;
 use oncesink_test_support::eventually;
 use oncesink_test_support::mysql::MysqlServer;
 use oncesink_test_support::proxy::{Action, Point, Proxy};
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 use super::{DEADLINE, StoreFixture, expect_claimed, step, wanted};
 
@@ -55,7 +55,7 @@ async fn assert_session_settings(store: &Mysql, statements: Statements) {
     assert_eq!(actual, EXPECTED_SETTINGS);
 
     let (query, expected) = if tx.server().is_mariadb { MARIADB_SETTINGS } else { MYSQL_SETTINGS };
-    let actual: String = sqlx::query_scalar(query).fetch_one(tx.sql()).await.unwrap();
+    let actual: String = sqlx::query_scalar(AssertSqlSafe(query)).fetch_one(tx.sql()).await.unwrap();
     assert_eq!(actual, expected);
 
     let modes: String = sqlx::query_scalar("SELECT @@sql_mode").fetch_one(tx.sql()).await.unwrap();
@@ -174,7 +174,7 @@ async fn connected_port(store: &Mysql) -> i64 {
 async fn sessions_stay_on_the_most_recently_writable_server() {
     let (first, second) = tokio::join!(MysqlServer::start(), MysqlServer::start());
     let execute_on = async |server: &MysqlServer, sql: &str| {
-        server.connection().await.execute(sql).await.unwrap();
+        server.connection().await.execute(AssertSqlSafe(sql)).await.unwrap();
     };
     execute_on(&first, "CREATE DATABASE shop").await;
     execute_on(&second, "CREATE DATABASE shop").await;
@@ -270,10 +270,11 @@ async fn dead_spare_session_is_replaced_without_an_error() {
         assert_eq!(store.rows(&partitions).await.unwrap().len(), 1);
 
         let mut root = fixture.schema.root().await;
-        let ids: Vec<i64> = sqlx::query_scalar(&session_ids).fetch_all(&mut root).await.unwrap();
+        let ids: Vec<i64> =
+            sqlx::query_scalar(AssertSqlSafe(session_ids.as_str())).fetch_all(&mut root).await.unwrap();
         for id in ids {
             // The session may already have ended, which serves the test equally well.
-            let _ = root.execute(&*format!("KILL {id}")).await;
+            let _ = root.execute(AssertSqlSafe(format!("KILL {id}"))).await;
         }
     }
 }
@@ -367,6 +368,6 @@ async fn cancelled_begin_never_leaves_an_open_transaction() {
           WHERE p.user = '{account}'"
     );
     let mut root = fixture.schema.root().await;
-    let open: i64 = sqlx::query_scalar(&open).fetch_one(&mut root).await.unwrap();
+    let open: i64 = sqlx::query_scalar(AssertSqlSafe(open.as_str())).fetch_one(&mut root).await.unwrap();
     assert_eq!(open, 0);
 }

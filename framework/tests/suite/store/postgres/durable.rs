@@ -5,7 +5,7 @@ use oncesink::config::Durability;
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::store::Store;
 use oncesink_test_support::postgres::PostgresServer;
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 use super::{StoreFixture, step};
 
@@ -15,7 +15,7 @@ async fn write(store: &Postgres, fence: oncesink::store::Fence, from: i64, to: i
     assert_eq!(store.advance(&mut tx, &[step(0, fence, from, to)]).await.unwrap(), [true]);
 
     let rows = format!("INSERT INTO rows SELECT generate_series({from}, {to} - 1)");
-    tx.sql().execute(&*rows).await.unwrap();
+    tx.sql().execute(AssertSqlSafe(rows)).await.unwrap();
     store.guard(&mut tx).await.unwrap();
     store.commit(tx).await.map_err(|_| "commit").unwrap();
 }

@@ -5,7 +5,7 @@ use oncesink::store::{Claim, Settled, Store};
 use oncesink::{Class, Statements};
 use oncesink_test_support::Servers;
 use oncesink_test_support::postgres::Pooler;
-use sqlx::{Connection, Executor, PgConnection, Row};
+use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection, Row};
 use uuid::Uuid;
 
 use super::{DEADLINE, StoreFixture, step, wanted};
@@ -94,7 +94,10 @@ async fn a_connector_runs_its_own_statement_when_another_client_has_used_the_sam
     for n in 1..=3_i64 {
         other.execute("DEALLOCATE ALL").await.unwrap();
         for name in 1..=3 {
-            other.execute(&*format!("PREPARE sqlx_s_{name} (bigint) AS SELECT $1")).await.unwrap();
+            other
+                .execute(AssertSqlSafe(format!("PREPARE sqlx_s_{name} (bigint) AS SELECT $1")))
+                .await
+                .unwrap();
         }
         let mut tx = store.begin(session, Statements::Foreign).await.unwrap();
         sqlx::query("INSERT INTO rows VALUES ($1)").bind(n).execute(tx.sql()).await.unwrap();
@@ -145,7 +148,7 @@ async fn another_client_that_has_inherited_our_application_name_is_not_terminate
     let lock = format!(
         "BEGIN; SET application_name = 'oncesink {group}'; SELECT FROM {schema}.kafka_offsets FOR UPDATE"
     );
-    other.execute(&*lock).await.unwrap();
+    other.execute(AssertSqlSafe(lock)).await.unwrap();
     assert!(!store.end_session(idle.id()).await.unwrap());
 
     // During the second claim, the transaction is old enough to count as frozen.

@@ -8,7 +8,7 @@ use oncesink::store::Store;
 use oncesink_test_support::eventually;
 use oncesink_test_support::postgres::{PostgresServer, with_address};
 use oncesink_test_support::proxy::{Action, Point, Proxy};
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 use super::{DEADLINE, StoreFixture, step, wanted};
 
@@ -104,7 +104,7 @@ async fn sessions_stay_on_the_most_recently_writable_server() {
         let mut connection = server.connection().await;
         connection.execute("SET default_transaction_read_only = off").await.unwrap();
         let sql = format!("ALTER DATABASE postgres SET default_transaction_read_only = {setting}");
-        connection.execute(&*sql).await.unwrap();
+        connection.execute(AssertSqlSafe(sql)).await.unwrap();
     };
     let url = with_address(first.url(), &format!("{},{}", first.address(), second.address()));
     let store = Postgres::new(PostgresConfig::new(url), "g").unwrap();

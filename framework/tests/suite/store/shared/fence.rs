@@ -2,7 +2,7 @@
 //! without its check.
 
 use oncesink::store::{Fence, Step, Store};
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 use uuid::Uuid;
 
 use super::{Db, StoreFixture, step};
@@ -23,7 +23,7 @@ async fn try_write(store: &Db, step: &Step) -> bool {
          SELECT n FROM numbers",
         step.interval.from, step.interval.to
     );
-    tx.sql().execute(&*insert).await.unwrap();
+    tx.sql().execute(AssertSqlSafe(insert)).await.unwrap();
     store.guard(&mut tx).await.unwrap();
     store.commit(tx).await.map_err(|_| "commit").unwrap();
     true

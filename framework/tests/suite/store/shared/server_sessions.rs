@@ -5,7 +5,7 @@ use oncesink::store::{Claim, Settled, Store};
 use oncesink::{CommitFailure, Statements};
 use oncesink_test_support::eventually;
 use oncesink_test_support::proxy::{Cut, Proxy};
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 use uuid::Uuid;
 
 use super::{DEADLINE, Db, ROWS_TABLE, StoreFixture, expect_claimed, is_lock_timeout, step, wanted};
@@ -69,7 +69,10 @@ async fn commit_in_doubt_is_settled_whether_applied_or_not() {
             let steps = [step(0, fence, 10, 12)];
             let mut tx = store.begin(store.connect().await.unwrap(), statements).await.unwrap();
             assert_eq!(store.advance(&mut tx, &steps).await.unwrap(), [true]);
-            tx.sql().execute(&*format!("INSERT INTO {ROWS_TABLE} VALUES (10), (11)")).await.unwrap();
+            tx.sql()
+                .execute(AssertSqlSafe(format!("INSERT INTO {ROWS_TABLE} VALUES (10), (11)")))
+                .await
+                .unwrap();
             store.guard(&mut tx).await.unwrap();
             proxy.cut_next_commit(cut);
             let failure = store.commit(tx).await.err().expect("the reply to COMMIT should be lost");

@@ -2,7 +2,7 @@
 
 use oncesink::store::Store;
 use oncesink::{Class, Failure, Reason};
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 use super::{StoreFixture, step};
 
@@ -20,7 +20,7 @@ const TABLES: &str = "
 async fn failure_of(fixture: &StoreFixture, sql: &str) -> Failure {
     let store = fixture.store();
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
-    let failure = Failure::from(tx.sql().execute(sql).await.expect_err(sql));
+    let failure = Failure::from(tx.sql().execute(AssertSqlSafe(sql)).await.expect_err(sql));
     assert!(failure.session_alive, "{sql}");
     assert!(store.rollback(tx).await.is_some(), "{sql}");
     failure

@@ -3,7 +3,7 @@
 use oncesink::sqlite::{Sqlite, Tx};
 use oncesink::store::Store;
 use oncesink::{Class, CommitFailure, Failure, Reason};
-use sqlx::{Acquire, Executor};
+use sqlx::{Acquire, AssertSqlSafe, Executor};
 
 use super::{StoreFixture, step};
 
@@ -205,8 +205,10 @@ async fn reused_connection_keeps_its_pragmas() {
         for (pragma, expected) in
             [("foreign_keys", 1), ("synchronous", 2), ("trusted_schema", 0), ("busy_timeout", 5)]
         {
-            let value: i64 =
-                sqlx::query_scalar(&format!("PRAGMA {pragma}")).fetch_one(tx.sql()).await.unwrap();
+            let value: i64 = sqlx::query_scalar(AssertSqlSafe(format!("PRAGMA {pragma}")))
+                .fetch_one(tx.sql())
+                .await
+                .unwrap();
             assert_eq!(value, expected, "{pragma}");
         }
         assert_eq!(tx.variable_limit().await.unwrap(), 32_766);

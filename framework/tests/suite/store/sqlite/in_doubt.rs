@@ -8,7 +8,7 @@ use oncesink::sqlite::{Sqlite, Tx};
 use oncesink::store::{Claim, Fence, Settled, Store};
 use oncesink::{Class, Failure};
 use oncesink_test_support::eventually;
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 use uuid::Uuid;
 
 use super::{DEADLINE, StoreFixture, expect_claimed, step, wanted};
@@ -18,7 +18,7 @@ async fn begin_with_two_rows(store: &Sqlite, fence: Fence, from: i64) -> Tx {
     let mut tx = store.begin(store.connect().await.unwrap(), oncesink::Statements::Foreign).await.unwrap();
     assert_eq!(store.advance(&mut tx, &[step(0, fence, from, from + 2)]).await.unwrap(), [true]);
     let insert = format!("INSERT INTO rows VALUES ({from}), ({from} + 1)");
-    tx.sql().execute(&*insert).await.unwrap();
+    tx.sql().execute(AssertSqlSafe(insert)).await.unwrap();
     store.guard(&mut tx).await.unwrap();
     tx
 }
@@ -167,7 +167,7 @@ async fn full_disk_is_transient_and_batch_is_rolled_back() {
     let mut tx = begin_with_two_rows(&store, fence, 10).await;
 
     let pages: i64 = sqlx::query_scalar("PRAGMA page_count").fetch_one(tx.sql()).await.unwrap();
-    tx.sql().execute(&*format!("PRAGMA max_page_count = {}", pages + 10)).await.unwrap();
+    tx.sql().execute(AssertSqlSafe(format!("PRAGMA max_page_count = {}", pages + 10))).await.unwrap();
     let failure =
         Failure::from(tx.sql().execute("INSERT INTO blobs VALUES (zeroblob(1000000))").await.unwrap_err());
     assert_eq!((failure.class, failure.sql_state.as_deref()), (Class::Transient, Some("SQLITE_FULL")));

@@ -13,7 +13,7 @@ use oncesink::Class;
 use oncesink::sqlite::{Sqlite, SqliteConfig};
 use oncesink::store::{Claim, EventRow, Store};
 use oncesink_test_support::eventually;
-use sqlx::Executor;
+use sqlx::{AssertSqlSafe, Executor};
 
 use super::{DEADLINE, StoreFixture, expect_claimed, step, wanted};
 
@@ -98,7 +98,7 @@ async fn child_process_main() {
             let step = step(0, claimed.fence, offset, offset + 2);
             assert_eq!(store.advance(&mut tx, &[step]).await.unwrap(), [true]);
             let insert = format!("INSERT INTO rows VALUES ({offset}), ({offset} + 1)");
-            tx.sql().execute(&*insert).await.unwrap();
+            tx.sql().execute(AssertSqlSafe(insert)).await.unwrap();
             store.guard(&mut tx).await.unwrap();
             session = store.commit(tx).await.map_err(|_| "commit").unwrap();
             if offset == claimed.offset {
