@@ -16,7 +16,7 @@ use super::error::HandlerError;
     note = "a handler is `async fn(&mut {C}, YourType) -> anyhow::Result<()>`, with an optional third parameter `&{S}`",
     note = "the error can also be a `Box<dyn Error + Send + Sync>`, or any type that is `Error + Send + Sync`",
     note = "use an `async fn` instead of a closure, and pass what it captures with `.state(..)`",
-    note = "call `.state(..)` before `.on(..)`, and use `Consumer::with_driver` for a connection that is not of sqlx 0.8",
+    note = "call `.state(..)` before `.on(..)`, and use `Consumer::with_driver` for a transaction of your own pool or driver",
     note = "a handler must not hold a value that is not `Send`, such as a `MutexGuard`, across an `.await`"
 )]
 pub trait Handler<'a, C: 'a, T, S: 'a, Shape>: Send + Sync + 'static {

@@ -39,7 +39,7 @@
 //!
 //! [`FromRecord`] lists the types that a handler can receive, and [`HandlerError`] describes its errors.
 //! The functions that reject a record, ask for a retry and publish an event are in [`standard`].
-//! With the module `driver`, handlers use the application's own driver or ORM instead of sqlx 0.8.
+//! With the module `driver`, handlers use the application's own pool, driver or ORM.
 
 mod call;
 pub(crate) mod consumer;

@@ -104,12 +104,7 @@ async fn the_manifest_resolves_against_this_repository() {
     let path = folder.path().join("Cargo.toml");
     let manifest = path.display().to_string();
     let arguments = ["tree", "--edges", "normal,dev,features", "--manifest-path", &manifest];
-    let tree = || Launch::new(env!("CARGO")).args(arguments);
-    let (code, lines) = match tree().arg("--offline").run(TIMEOUT).await {
-        (0, lines) => (0, lines),
-        // The workspace replaces the SQLite bindings, so building it has not downloaded the original ones.
-        _ => tree().run(TIMEOUT).await,
-    };
+    let (code, lines) = Launch::new(env!("CARGO")).args(arguments).arg("--offline").run(TIMEOUT).await;
     assert_eq!(code, 0, "{lines:?}");
 
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();

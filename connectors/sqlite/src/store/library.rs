@@ -26,8 +26,8 @@ fn warning_for(version: i32) -> Option<String> {
 
     Some(format!(
         "this program was built with SQLite {}.{}.{}, which has the WAL-reset bug. In rare cases, it loses \
-         commits or corrupts the file if two connections write or run a checkpoint at the same moment. Build \
-         with SQLite 3.51.3, as \"The version of SQLite\" in the README of oncesink-sqlite describes",
+         commits or corrupts the file if two connections write or run a checkpoint at the same moment. Link \
+         SQLite 3.51.3 or later, such as the one that libsqlite3-sys bundles",
         version / 1_000_000,
         version / 1_000 % 1_000,
         version % 1_000
@@ -36,7 +36,18 @@ fn warning_for(version: i32) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use sqlx::{Connection, SqliteConnection};
+
     use super::*;
+
+    /// A change would alter what the triggers and generated columns of existing databases compute.
+    #[tokio::test]
+    async fn locked_library_converts_a_real_to_text_with_15_digits() {
+        let mut connection = SqliteConnection::connect(":memory:").await.unwrap();
+        let query = sqlx::query_scalar::<_, String>("SELECT CAST(0.1 + 0.2 AS TEXT)");
+
+        assert_eq!(query.fetch_one(&mut connection).await.unwrap(), "0.3");
+    }
 
     #[test]
     fn only_affected_versions_get_a_warning() {
