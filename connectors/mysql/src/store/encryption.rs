@@ -10,10 +10,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use oncesink_engine::entries::TargetCheck;
-use oncesink_engine::internal::ca_file::{CaFile, ConnectError};
+use oncesink_engine::internal::ca_file::{ConnectError, DriverSocket, ServerAddress, UnverifiedServer};
 use oncesink_engine::internal::diagnose::{self, TlsFiles, TlsOptionNames, TlsProbeResult, TlsVerification};
+use percent_encoding::percent_decode_str;
 use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
 use sqlx::{ConnectOptions, MySqlConnection};
+use url::Url;
+
+use super::relayed_login;
 
 /// The names of the URL's TLS parameters, for messages.
 const KEYS: TlsOptionNames =
@@ -34,67 +38,58 @@ const SSL_REQUEST: [u8; 36] = {
 /// How long to wait for the greeting of a server on a local socket.
 const GREETING_MAX: Duration = Duration::from_secs(5);
 /// The TLS bit in the lower half of the server's capability flags.
-const CAN_TLS: u16 = 0x800;
+pub(super) const CAN_TLS: u16 = 0x800;
 
 /// Returns whether the server's certificate is verified.
 pub(super) fn verifies(options: &MySqlConnectOptions) -> bool {
     matches!(options.get_ssl_mode(), MySqlSslMode::VerifyCa | MySqlSslMode::VerifyIdentity)
 }
 
-/// Opens a connection. If the server is verified against a CA file, every certificate in it is trusted.
-pub(super) async fn connect(
-    options: &MySqlConnectOptions,
-    timeout: Duration,
-) -> Result<MySqlConnection, ConnectError> {
-    let Some(path) = files(options).ca.filter(|_| verifies(options) && options.get_socket().is_none()) else {
+/// Opens a connection. If there is a CA file, exactly its authorities are trusted.
+pub(super) async fn connect(options: &MySqlConnectOptions) -> Result<MySqlConnection, ConnectError> {
+    let files = files(options);
+    if files.ca.is_none() || !verifies(options) || options.get_socket().is_some() {
         return Ok(options.connect().await?);
-    };
-    let trusting = |root| async move { options.clone().ssl_ca_from_pem(root).connect().await };
-    CaFile::new(path, options.get_host(), options.get_port(), KEYS, request_tls)
-        .connect(timeout, trusting)
-        .await
+    }
+
+    let address = ServerAddress { host: options.get_host(), ip: None, port: options.get_port() };
+    let server = UnverifiedServer::reach(address, files, verification(options), KEYS).await?;
+    let password = percent_decode_str(driver_url(options).password().unwrap_or_default()).collect();
+
+    let socket = DriverSocket::bind("mysql")?;
+    let local = options.clone().ssl_mode(MySqlSslMode::Disabled).enable_cleartext_plugin(false);
+    let local = local.socket(socket.directory().join("mysql"));
+    socket.connect(local.connect(), |driver| relayed_login::serve(driver, server, password)).await
 }
 
-/// Reports where the server is verified less strictly than the URL suggests.
+/// Reports a mode that does not verify the server's host name.
 pub(super) fn report_limits(options: &MySqlConnectOptions, found: &mut TargetCheck) {
-    match (options.get_ssl_mode(), files(options).ca.is_some()) {
-        (MySqlSslMode::VerifyIdentity, true) => found.notes.push(
-            "the server's certificate is signed by a CA in ssl-ca; for this host name, the database driver \
-             also trusts the system's CAs"
-                .to_owned(),
-        ),
-        (MySqlSslMode::VerifyCa, _) => found.warnings.push(
-            "the server's host name is not verified, and the database driver trusts the system's CAs even \
-             with ssl-ca, so any public certificate could impersonate the server. Set \
-             ssl-mode=VERIFY_IDENTITY, or run oncesink on a system without CA certificates"
-                .to_owned(),
-        ),
-        (MySqlSslMode::Preferred | MySqlSslMode::Required, true) => found.warnings.push(
-            "ssl-ca has no effect with this ssl-mode, so the server is not verified. Set ssl-mode=VERIFY_IDENTITY"
-                .to_owned(),
-        ),
-        _ => {}
+    if verification(options) == TlsVerification::Authority {
+        found.warnings.push(diagnose::unverified_name(&files(options), &KEYS, "ssl-mode=VERIFY_IDENTITY"));
+    }
+}
+
+fn verification(options: &MySqlConnectOptions) -> TlsVerification {
+    match options.get_ssl_mode() {
+        MySqlSslMode::VerifyIdentity => TlsVerification::AuthorityAndName,
+        MySqlSslMode::VerifyCa => TlsVerification::Authority,
+        _ => TlsVerification::Nothing,
     }
 }
 
 /// Returns the cause if it is a TLS problem that retrying cannot fix.
 pub(super) async fn cause(error: &sqlx::Error, options: &MySqlConnectOptions) -> Option<String> {
-    let mode = options.get_ssl_mode();
-    if matches!(mode, MySqlSslMode::Disabled) || options.get_socket().is_some() {
+    if matches!(options.get_ssl_mode(), MySqlSslMode::Disabled) || options.get_socket().is_some() {
         return None;
     }
-    let verify = match mode {
-        MySqlSslMode::VerifyIdentity => TlsVerification::AuthorityAndName,
-        MySqlSslMode::VerifyCa => TlsVerification::Authority,
-        _ => TlsVerification::Nothing,
-    };
+
     let attempt = diagnose::FailedConnection {
         driver_message: error.to_string(),
         broke: matches!(error, sqlx::Error::Io(_)),
         host: options.get_host().to_owned(),
         port: options.get_port(),
         files: files(options),
-        verify,
+        verify: verification(options),
         keys: KEYS,
         mode: "ssl-mode and any other TLS parameter, such as ssl-ca, sslaccept or useSSL,",
         probe_tls,
@@ -113,12 +108,16 @@ pub(super) fn has_certificate(options: &MySqlConnectOptions) -> bool {
     !matches!(options.get_ssl_mode(), MySqlSslMode::Disabled) && files(options).certificate.is_some()
 }
 
-/// Returns the TLS files from the URL. The driver exposes them only as part of a whole URL.
+/// Returns the options as a URL, which is the only way in which the driver exposes some of them.
+fn driver_url(options: &MySqlConnectOptions) -> Url {
+    // The driver panics if the user or the host needs escaping.
+    options.clone().username("user").host("host").to_url_lossy()
+}
+
+/// Returns the TLS files from the URL.
 fn files(options: &MySqlConnectOptions) -> TlsFiles {
     let mut files = TlsFiles::default();
-    // The driver panics if the user or the host needs escaping.
-    let plain = options.clone().username("user").host("host");
-    for (name, value) in plain.to_url_lossy().query_pairs() {
+    for (name, value) in driver_url(options).query_pairs() {
         let file = match &*name {
             "ssl-ca" => &mut files.ca,
             "ssl-cert" => &mut files.certificate,
@@ -193,7 +192,7 @@ fn greeting(stream: &mut impl Read) -> Option<Vec<u8>> {
 
 /// Returns the lower 16 capability flags of a greeting. They follow the zero-terminated version, the 4-byte
 /// connection id, 8 bytes of the challenge and a filler byte.
-fn flags(packet: &[u8]) -> Option<u16> {
+pub(super) fn flags(packet: &[u8]) -> Option<u16> {
     if packet.first() != Some(&10) {
         return None;
     }

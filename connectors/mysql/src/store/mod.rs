@@ -21,6 +21,7 @@ pub use url::check_url;
 pub(crate) mod classify;
 mod connect_failure;
 mod encryption;
+mod relayed_login;
 pub(crate) mod script;
 mod server;
 mod session;

@@ -71,7 +71,7 @@ pub(super) async fn connect(
     let turn = turn(options, &place, timeouts.connect).await;
 
     let connecting = async {
-        let connected = encryption::connect(options, timeouts.connect).await;
+        let connected = encryption::connect(options).await;
         drop(turn);
         match connected {
             Ok(connection) => initialize(store, connection, host_index, options).await,

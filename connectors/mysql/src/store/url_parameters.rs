@@ -141,9 +141,14 @@ impl ParsedUrl {
             parsed.imply(Some(TlsMode::VerifyIdentity));
         }
 
-        // As in the mysql client, a CA file turns verification on unless the mode says otherwise.
-        let has_ca = parsed.for_driver.iter().any(|(name, _)| name == "ssl-ca");
-        if let Some(mode) = parsed.mode.or(has_ca.then_some(TlsMode::VerifyCa)).max(parsed.implied_mode) {
+        // A CA file turns verification on, unless TLS is disabled or the mode is meant for a local socket.
+        let has = |wanted: &str| parsed.for_driver.iter().any(|(name, _)| name == wanted);
+        let for_file = has("ssl-ca").then_some(TlsMode::VerifyCa);
+        let mode = match parsed.mode.or(for_file).max(parsed.implied_mode) {
+            mode if mode == Some(TlsMode::Disabled) || has("socket") => mode,
+            mode => mode.max(for_file),
+        };
+        if let Some(mode) = mode {
             parsed.pass("ssl-mode", mode.name());
         }
         Ok(parsed)
@@ -257,6 +262,10 @@ mod tests {
             ("tls=true&interpolateParams=true", "VERIFY_IDENTITY"),
             ("useSSL=true&requireSSL=false&serverTimezone=UTC", "REQUIRED"),
             ("sslMode=REQUIRED&ssl_verify_identity=true&charset=utf8mb4", "VERIFY_IDENTITY"),
+            ("ssl-ca=ca.pem&ssl-mode=PREFERRED", "VERIFY_CA"),
+            ("ssl-ca=ca.pem&ssl-mode=REQUIRED", "VERIFY_CA"),
+            ("ssl-ca=ca.pem&ssl-mode=DISABLED", "DISABLED"),
+            ("ssl-ca=ca.pem&socket=mysqld.sock&ssl-mode=REQUIRED", "REQUIRED"),
             ("ssl_ca=/ca.pem&reconnect=true", "VERIFY_CA"),
             ("useSSL=false", "DISABLED"),
         ] {

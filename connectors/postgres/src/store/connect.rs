@@ -120,7 +120,7 @@ impl Postgres {
 
     /// Opens a direct connection. Returns `None` if there is a pooler.
     async fn open_direct(&self, options: &PgConnectOptions) -> Result<Option<NewConnection>, ConnectError> {
-        let mut connection = match encryption::connect(options, self.config.timeouts.connect).await {
+        let mut connection = match encryption::connect(options).await {
             Err(failed) if rejects_startup_parameters(&failed.error) => return Ok(None),
             other => other?,
         };
@@ -148,7 +148,7 @@ impl Postgres {
         options: &PgConnectOptions,
         settings: &SessionSettings,
     ) -> Result<NewConnection, ConnectError> {
-        let mut connection = encryption::connect(options, self.config.timeouts.connect).await?;
+        let mut connection = encryption::connect(options).await?;
         let query = format!("{}; {}", settings.begin_read_only(), self.first_query());
         // The session settings may return rows too, so take the last row.
         let row = connection.fetch_all(AssertSqlSafe(query)).await?.pop().ok_or(sqlx::Error::RowNotFound)?;

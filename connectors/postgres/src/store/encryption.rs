@@ -6,13 +6,15 @@
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use oncesink_engine::entries::TargetCheck;
-use oncesink_engine::internal::ca_file::{CaFile, ConnectError};
+use oncesink_engine::internal::ca_file::{self, ConnectError, DriverSocket, ServerAddress, UnverifiedServer};
 use oncesink_engine::internal::diagnose::{self, TlsFiles, TlsOptionNames, TlsProbeResult, TlsVerification};
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{ConnectOptions, PgConnection};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use super::url;
 
 /// The names of the URL's TLS parameters, for messages.
 const KEYS: TlsOptionNames =
@@ -21,69 +23,70 @@ const KEYS: TlsOptionNames =
 /// The SSLRequest message, with which a client asks a Postgres server whether it supports TLS.
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 
-/// Makes `sslmode=require` verify the server if there is a CA file, as libpq does.
+/// Makes every mode that may use TLS verify the server if there is a CA file.
 pub(super) fn with_implied_mode(options: PgConnectOptions) -> PgConnectOptions {
-    if matches!(options.get_ssl_mode(), PgSslMode::Require) && files(&options).ca.is_some() {
-        return options.ssl_mode(PgSslMode::VerifyCa);
-    }
-    options
+    let is_unverified =
+        matches!(options.get_ssl_mode(), PgSslMode::Allow | PgSslMode::Prefer | PgSslMode::Require);
+    if is_unverified && needs_ca_file(&options) { options.ssl_mode(PgSslMode::VerifyCa) } else { options }
 }
 
-/// Opens a connection. If the server is verified against a CA file, every certificate in it is trusted.
-pub(super) async fn connect(
-    options: &PgConnectOptions,
-    timeout: Duration,
-) -> Result<PgConnection, ConnectError> {
-    let verifies = matches!(options.get_ssl_mode(), PgSslMode::VerifyCa | PgSslMode::VerifyFull);
-    let Some(path) = files(options).ca.filter(|_| verifies && options.get_socket().is_none()) else {
+/// Returns whether the server must be verified against a CA file.
+fn needs_ca_file(options: &PgConnectOptions) -> bool {
+    !matches!(options.get_ssl_mode(), PgSslMode::Disable) && !is_local(options) && files(options).ca.is_some()
+}
+
+fn is_local(options: &PgConnectOptions) -> bool {
+    options.get_socket().is_some() || options.get_host().starts_with('/')
+}
+
+/// Opens a connection. If there is a CA file, exactly its authorities are trusted.
+pub(super) async fn connect(options: &PgConnectOptions) -> Result<PgConnection, ConnectError> {
+    if !needs_ca_file(options) {
         return Ok(options.connect().await?);
-    };
-    let trusting = |root| async move { options.clone().ssl_root_cert_from_pem(root).connect().await };
-    CaFile::new(path, options.get_host(), options.get_port(), KEYS, request_tls)
-        .connect(timeout, trusting)
-        .await
+    }
+
+    let port = options.get_port();
+    let address = ServerAddress { host: options.get_host(), ip: url::host_address(options), port };
+    let mut server = UnverifiedServer::reach(address, files(options), verification(options), KEYS).await?;
+    server.stream.write_all(&SSL_REQUEST).await?;
+    if !agrees_to_tls(server.stream.read_u8().await?)? {
+        return Err(ConnectError::no_tls());
+    }
+    let server = server.verify().await?;
+
+    let socket = DriverSocket::bind(&format!(".s.PGSQL.{port}"))?;
+    let local = options.clone().ssl_mode(PgSslMode::Disable).socket(socket.directory());
+    socket.connect(local.connect(), |driver| ca_file::relay(driver, server)).await
 }
 
-/// Reports where the server is verified less strictly than a user of psql would expect.
+/// Reports a mode that does not verify the server's host name.
 pub(super) fn report_limits(options: &PgConnectOptions, found: &mut TargetCheck) {
-    match (options.get_ssl_mode(), files(options).ca.is_some()) {
-        (PgSslMode::VerifyFull, true) => found.notes.push(
-            "the server's certificate is signed by a CA in sslrootcert; for this host name, the database \
-             driver also trusts the system's CAs"
-                .to_owned(),
-        ),
-        (PgSslMode::VerifyCa, _) => found.warnings.push(
-            "the server's host name is not verified, and the database driver trusts the system's CAs even \
-             with sslrootcert, so any public certificate could impersonate the server. Set \
-             sslmode=verify-full, or run oncesink on a system without CA certificates"
-                .to_owned(),
-        ),
-        (PgSslMode::Allow | PgSslMode::Prefer, true) => found.warnings.push(
-            "sslrootcert has no effect with this sslmode, so the server is not verified. Set sslmode=verify-full"
-                .to_owned(),
-        ),
-        _ => {}
+    if verification(options) == TlsVerification::Authority {
+        found.warnings.push(diagnose::unverified_name(&files(options), &KEYS, "sslmode=verify-full"));
+    }
+}
+
+fn verification(options: &PgConnectOptions) -> TlsVerification {
+    match options.get_ssl_mode() {
+        PgSslMode::VerifyFull => TlsVerification::AuthorityAndName,
+        PgSslMode::VerifyCa => TlsVerification::Authority,
+        _ => TlsVerification::Nothing,
     }
 }
 
 /// Returns the cause if it is a TLS problem that retrying cannot fix.
 pub(super) async fn cause(error: &sqlx::Error, options: &PgConnectOptions) -> Option<String> {
-    let mode = options.get_ssl_mode();
-    if matches!(mode, PgSslMode::Disable | PgSslMode::Allow) || options.get_socket().is_some() {
+    if matches!(options.get_ssl_mode(), PgSslMode::Disable | PgSslMode::Allow) || is_local(options) {
         return None;
     }
-    let verify = match mode {
-        PgSslMode::VerifyFull => TlsVerification::AuthorityAndName,
-        PgSslMode::VerifyCa => TlsVerification::Authority,
-        _ => TlsVerification::Nothing,
-    };
+
     let attempt = diagnose::FailedConnection {
         driver_message: error.to_string(),
         broke: matches!(error, sqlx::Error::Io(_)),
         host: options.get_host().to_owned(),
         port: options.get_port(),
         files: files(options),
-        verify,
+        verify: verification(options),
         keys: KEYS,
         mode: "sslmode",
         probe_tls,
@@ -96,23 +99,15 @@ pub(super) fn has_certificate(options: &PgConnectOptions) -> bool {
     files(options).certificate.is_some()
 }
 
-/// Returns the TLS files from the URL or the environment. The driver exposes them only as part of a whole
-/// URL.
+/// Returns the TLS files from the URL or the environment. As in psql, an empty name is no file.
 fn files(options: &PgConnectOptions) -> TlsFiles {
-    let mut files = TlsFiles::default();
-    // The driver panics if the user or the host needs escaping.
-    let plain = options.clone().username("user").host("host");
-    for (name, value) in plain.to_url_lossy().query_pairs() {
-        let file = match &*name {
-            "sslrootcert" => &mut files.ca,
-            "sslcert" => &mut files.certificate,
-            "sslkey" => &mut files.key,
-            _ => continue,
-        };
+    let path = |name| {
+        let value = url::driver_parameter(options, name)?;
         // The driver adds the prefix `file: ` to a path.
-        *file = Some(PathBuf::from(value.strip_prefix("file: ").unwrap_or(&value)));
-    }
-    files
+        let path = value.strip_prefix("file: ").unwrap_or(&value);
+        (!path.is_empty()).then(|| PathBuf::from(path))
+    };
+    TlsFiles { ca: path("sslrootcert"), certificate: path("sslcert"), key: path("sslkey") }
 }
 
 fn probe_tls(host: &str, port: u16, files: &TlsFiles, verify: TlsVerification) -> TlsProbeResult {
@@ -128,9 +123,13 @@ fn request_tls(stream: &mut TcpStream) -> io::Result<bool> {
     stream.write_all(&SSL_REQUEST)?;
     let mut answer = [0];
     stream.read_exact(&mut answer)?;
-    match &answer {
-        b"E" => Err(io::Error::other("the server refuses new connections")),
-        answer => Ok(answer == b"S"),
+    agrees_to_tls(answer[0])
+}
+
+fn agrees_to_tls(answer: u8) -> io::Result<bool> {
+    match answer {
+        b'E' => Err(io::Error::other("the server refuses new connections")),
+        answer => Ok(answer == b'S'),
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! The driver supports only one host, so a URL with several is split into one URL for each.
 
+use std::net::IpAddr;
 use std::str::FromStr;
 
 use oncesink_engine::Failure;
@@ -56,6 +57,12 @@ pub(super) fn servers_in_mode(
             ))
         })?;
 
+        // As in psql, an address without a host takes the place of the default host.
+        let options = match host_address(&options).filter(|_| !parsed.names_host()) {
+            Some(address) => options.host(&address.to_string()),
+            None => options,
+        };
+
         let options = super::encryption::with_implied_mode(options.disable_statement_logging());
         let options = if is_pooled {
             options.extra_float_digits(None)
@@ -68,6 +75,18 @@ pub(super) fn servers_in_mode(
         })
     });
     options.collect()
+}
+
+/// Returns the address in `hostaddr` or `PGHOSTADDR`, to which the driver connects without resolving the host.
+pub(super) fn host_address(options: &PgConnectOptions) -> Option<IpAddr> {
+    driver_parameter(options, "hostaddr")?.parse().ok()
+}
+
+/// Returns a setting that the driver exposes only as part of a whole URL.
+pub(super) fn driver_parameter(options: &PgConnectOptions, name: &str) -> Option<String> {
+    // The driver panics if the user or the host needs escaping.
+    let url = options.clone().username("user").host("host").to_url_lossy();
+    url.query_pairs().find(|(parameter, _)| parameter == name).map(|(_, value)| value.into_owned())
 }
 
 /// Returns the options for one connection, with a new IAM token as their password if the URL asks for one.
@@ -180,6 +199,38 @@ mod tests {
             ["postgres://h/d?target_session_attrs=any", "postgres:///d?host=h1,h2", "postgres://h1,:x/d"]
         {
             assert!(check_url(url).is_err(), "{url}");
+        }
+    }
+
+    #[test]
+    fn host_address_is_also_the_host_unless_the_url_names_one() {
+        for (url, host) in [
+            ("postgres:///d?hostaddr=192.0.2.1", "192.0.2.1"),
+            ("postgres://u@db/d?hostaddr=192.0.2.1", "db"),
+            ("postgres:///d?host=db&hostaddr=192.0.2.1", "db"),
+        ] {
+            let options = &servers(&PostgresConfig::new(url), "g").unwrap()[0];
+            assert_eq!(
+                (options.get_host(), host_address(options)),
+                (host, "192.0.2.1".parse().ok()),
+                "{url}"
+            );
+        }
+    }
+
+    #[test]
+    fn ca_file_is_ignored_only_without_tls_or_on_a_local_socket() {
+        for (rest, mode) in [
+            ("h/d?", "VerifyCa"),
+            ("h/d?sslmode=allow&", "VerifyCa"),
+            ("h/d?sslmode=prefer&", "VerifyCa"),
+            ("h/d?sslmode=require&", "VerifyCa"),
+            ("h/d?sslmode=verify-full&", "VerifyFull"),
+            ("h/d?sslmode=disable&", "Disable"),
+            ("h/d?host=/run/postgresql&", "Prefer"),
+        ] {
+            let config = PostgresConfig::new(format!("postgres://u@{rest}sslrootcert=/ca.pem"));
+            assert_eq!(format!("{:?}", servers(&config, "g").unwrap()[0].get_ssl_mode()), mode, "{rest}");
         }
     }
 

@@ -174,6 +174,14 @@ impl ParsedUrl {
         url_parameters::join(&self.address, &parameters)
     }
 
+    /// Returns whether the URL or the environment names a host, apart from an address in `hostaddr`.
+    pub(super) fn names_host(&self) -> bool {
+        let hosts = address::UrlParts::split(&self.address).map_or("", |url| url.hosts);
+        !hosts.is_empty()
+            || self.for_driver.iter().any(|(name, _)| name == "host")
+            || std::env::var("PGHOST").is_ok_and(|host| !host.starts_with('/'))
+    }
+
     /// Adds a parameter, and returns whether its name is known.
     fn add(&mut self, name: &str, value: &str) -> Result<bool, String> {
         if let Some(setting) = name.strip_prefix("options[").and_then(|rest| rest.strip_suffix(']')) {

@@ -6,6 +6,7 @@
 use std::fs::{self, Permissions};
 use std::ops::Deref;
 use std::os::unix::fs::PermissionsExt;
+use std::time::Duration;
 
 use super::{Postgres, PostgresServer};
 use crate::tls::{Authority, Identity};
@@ -60,6 +61,19 @@ impl SecuredPostgres {
     pub fn set_identity(&self, identity: &Identity) {
         write_identity(&self.folder, identity);
         self.server.reload();
+    }
+
+    /// Like [`Self::set_identity`], but waits until new sessions get the certificate.
+    pub async fn change_identity(&self, identity: &Identity) {
+        let loaded = async || {
+            let query = sqlx::query_scalar::<_, String>("SELECT pg_conf_load_time()::text");
+            query.fetch_one(&mut self.connection().await).await.expect("reading the time of the last reload")
+        };
+
+        let before = loaded().await;
+        self.set_identity(identity);
+        crate::eventually(Duration::from_secs(60), || async { (loaded().await != before).then_some(()) })
+            .await;
     }
 
     /// Returns the port. TLS clients must connect to `localhost`.

@@ -27,6 +27,15 @@ pub fn flaw(files: &TlsFiles, keys: &TlsOptionNames) -> Option<String> {
     files.flaw(keys).map(|flaw| format!("{flaw}. Fix this in the target's url"))
 }
 
+/// Describes whom a client trusts if it verifies only the CA. `mode` is the setting that verifies the name too.
+pub fn unverified_name(files: &TlsFiles, keys: &TlsOptionNames, mode: &str) -> String {
+    let accepted = match files.ca {
+        Some(_) => format!("any certificate from a CA in {}", keys.ca),
+        None => "any public certificate".to_owned(),
+    };
+    format!("the server's host name is not verified, so {accepted} could impersonate the server. Set {mode}")
+}
+
 /// Returns the cause and the fix of a TLS problem that retrying cannot solve, or `None` if the failure has
 /// another cause.
 pub async fn cause(attempt: FailedConnection) -> Option<String> {

@@ -17,11 +17,10 @@ pub(crate) mod kerberos;
 pub(crate) mod listener_probe;
 mod tls_probe;
 
-pub use driver::flaw;
-pub use driver::{FailedConnection, cause};
+pub use driver::{FailedConnection, cause, flaw, unverified_name};
 pub use files::TlsFiles;
 pub use tls_probe::{
-    TlsProbeResult, TlsVerification, ask, ask_unverified, certificate_flaw, probe_tls, reach, reach_within,
+    TlsProbeResult, TlsVerification, ask, ask_unverified, certificate_flaw, probe_tls, reach,
     refuses_a_certificate,
 };
 

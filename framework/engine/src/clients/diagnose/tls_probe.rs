@@ -43,18 +43,13 @@ pub enum TlsProbeResult {
 
 /// Opens a TCP connection with connect, read and write timeouts.
 pub fn reach(host: &str, port: u16) -> io::Result<TcpStream> {
-    reach_within(host, port, PROBE_TIMEOUT)
-}
-
-/// Does the same as [`reach`], with this timeout.
-pub fn reach_within(host: &str, port: u16, timeout: Duration) -> io::Result<TcpStream> {
     let mut last = io::Error::from(io::ErrorKind::NotFound);
     // A URL has an IPv6 address in brackets.
     for address in (host.trim_matches(['[', ']']), port).to_socket_addrs()? {
-        match TcpStream::connect_timeout(&address, timeout) {
+        match TcpStream::connect_timeout(&address, PROBE_TIMEOUT) {
             Ok(stream) => {
-                stream.set_read_timeout(Some(timeout))?;
-                stream.set_write_timeout(Some(timeout))?;
+                stream.set_read_timeout(Some(PROBE_TIMEOUT))?;
+                stream.set_write_timeout(Some(PROBE_TIMEOUT))?;
                 return Ok(stream);
             }
             Err(error) => last = error,
