@@ -12,7 +12,7 @@ use sqlx::AssertSqlSafe;
 
 use crate::catalog::{self, RequiredOperations, Table};
 use crate::encode::EncodedBatch;
-use crate::store::Tx;
+use crate::store::{Tx, exposure};
 use crate::{custom_sql, search, write};
 
 /// A sink that writes records to Postgres tables, configured in code with a [`Config`].
@@ -44,6 +44,11 @@ impl Database for Postgres {
     ) -> Result<Table, SinkError> {
         let operations = RequiredOperations::from_section(options);
         let mut table = catalog::read(tx, name, section, operations).await?;
+
+        if table.restricts_roles {
+            exposure::require_private_tables(tx, table.oid, &format!("{}.{}", table.schema, table.name))
+                .await?;
+        }
 
         let key = if options.key().is_empty() { &table.primary } else { options.key() };
         catalog::check_replica_identity(tx, &table, operations, key).await?;

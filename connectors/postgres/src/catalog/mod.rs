@@ -153,6 +153,8 @@ pub struct Table {
     // The privileges of our role.
     /// Whether row-level security applies to our role. The server then rejects COPY but allows INSERT.
     pub(crate) row_security: bool,
+    /// Whether row-level security is enabled, even if it does not apply to our role.
+    pub(crate) restricts_roles: bool,
     /// The columns that our role may both read and insert.
     pub(crate) readable_and_insertable: Vec<usize>,
     /// Whether our role may take a ROW EXCLUSIVE lock on the table. Column-level grants are not enough.

@@ -51,7 +51,7 @@ const RELATION: &str = "
            has_table_privilege(c.oid, 'INSERT, UPDATE, DELETE') AS may_lock,
            (SELECT has_language_privilege(l.oid, 'USAGE') FROM pg_catalog.pg_language l WHERE l.lanname = 'plpgsql') \
                IS NOT TRUE AS lacks_plpgsql,
-           row_security_active(c.oid) AS row_security, \
+           row_security_active(c.oid) AS row_security, c.relrowsecurity AS restricts_roles, \
            c.relkind = 'r' AND c.relhassubclass AS has_children,
            @cascades AS cascades,
            ARRAY(SELECT DISTINCT r.ev_type::text FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid) AS rules,
@@ -195,6 +195,7 @@ fn table_from_relation(relation: &PgRow, is_replica: bool) -> Result<Table, sqlx
         schema: relation.try_get("schema")?,
         name: relation.try_get("name")?,
         row_security: relation.try_get("row_security")?,
+        restricts_roles: relation.try_get("restricts_roles")?,
         // Foreign keys have no effect in replica mode.
         cascades: relation.try_get("cascades")? && !is_replica,
         has_children: relation.try_get("has_children")?,

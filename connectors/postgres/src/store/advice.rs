@@ -9,29 +9,7 @@ use sqlx::postgres::PgSslMode;
 use super::control_transaction::ControlTransaction;
 use super::tables::DIALECT;
 use super::url_parameters::UNSUPPORTED;
-use super::{Postgres, encryption, unnamed, url};
-
-/// Lists the roles that can change our tables or read the records in them, although nobody chose them for
-/// these tables. Those are PUBLIC, the roles of default privileges, and the roles of Supabase's public API.
-/// Our view counts too, because rows can be deleted through it.
-const EXPOSED: &str = r"
-    SELECT string_agg(DISTINCT COALESCE(quote_ident(r.rolname), 'PUBLIC'), ', '),
-           string_agg(DISTINCT format('%I.%I', n.nspname, c.relname), ', ')
-    FROM pg_catalog.pg_class AS c
-    JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace
-    CROSS JOIN aclexplode(c.relacl) AS a
-    LEFT JOIN pg_catalog.pg_roles AS r ON r.oid = a.grantee
-    WHERE n.nspname = $1 AND (c.relname = $2 OR c.relname LIKE 'oncesink\_%')
-      AND c.relkind IN ('r', 'v') AND NOT c.relrowsecurity
-      AND (a.privilege_type IN ('INSERT', 'UPDATE', 'DELETE', 'TRUNCATE')
-           OR a.privilege_type = 'SELECT' AND c.relname LIKE 'oncesink\_dead\_%')
-      AND has_schema_privilege(COALESCE(r.rolname, 'public'), n.oid, 'USAGE')
-      AND CASE WHEN a.grantee = 0 OR r.rolname IN ('anon', 'authenticated') THEN true
-               WHEN r.rolsuper OR r.oid = c.relowner OR r.rolname = current_user THEN false
-               WHEN NOT pg_has_role(c.relowner, 'USAGE') AND pg_has_role(r.oid, 'USAGE') THEN false
-               ELSE EXISTS (SELECT FROM pg_catalog.pg_default_acl AS d, aclexplode(d.defaclacl) AS e
-                            WHERE d.defaclrole = c.relowner AND d.defaclnamespace IN (0, n.oid)
-                              AND d.defaclobjtype = 'r' AND e.grantee = a.grantee) END";
+use super::{Postgres, encryption, exposure, unnamed, url};
 
 /// Lists those of some columns that need a value and get none, as their quoted table and their name. The outbox
 /// can have stayed in the application's schema, so the search path counts too.
@@ -61,25 +39,12 @@ impl Postgres {
         }
         found.warnings.extend(ignored_variables());
         let mut control = self.begin_control().await?;
-        found.warnings.extend(exposed_tables(&mut control).await?);
+        found.warnings.extend(exposure::warning(&mut control).await?);
         found.warnings.extend(lost_identities(&mut control).await?);
         found.warnings.extend(missing_language(&mut control).await?);
         control.rollback().await?.close().await;
         Ok(found)
     }
-}
-
-async fn exposed_tables(control: &mut ControlTransaction) -> Result<Option<String>, Failure> {
-    let names = control.names();
-    let (roles, tables): (Option<String>, Option<String>) =
-        unnamed::query_as(EXPOSED).bind(&names.schema).bind(&names.table).fetch_one(control.sql()).await?;
-    Ok(roles.zip(tables).map(|(roles, tables)| {
-        format!(
-            "public or default privileges let other roles change oncesink's tables or read dead letters: \
-             {roles}. For a new sink, name a private schema in the option offsets. Otherwise, run: REVOKE \
-             ALL ON {tables} FROM {roles}"
-        )
-    }))
 }
 
 /// This is only a warning, because a sink can run for a long time without inserting into these tables.

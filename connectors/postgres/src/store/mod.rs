@@ -58,6 +58,7 @@ mod tables;
 // Checks of the server and its tables.
 mod advice;
 mod check;
+pub(crate) mod exposure;
 pub(crate) mod storage;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -30,3 +30,49 @@ async fn check_warns_about_default_grants_and_prints_a_fix_that_works() {
     let may_delete = format!("SELECT has_table_privilege('{name}_api', 'oncesink_complete_until', 'DELETE')");
     assert!(!pipeline.schema.value::<bool>(&may_delete).await, "rows can be deleted through the view");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_internal_tables_do_not_bypass_the_row_security_of_a_target() {
+    let servers = Servers::shared().await;
+    let schema = servers.postgres().schema("bypass").await;
+    let name = schema.name().to_owned();
+    schema
+        .execute(&format!(
+            "CREATE ROLE {name}_api; CREATE ROLE {name}_service BYPASSRLS; GRANT USAGE ON SCHEMA {name} TO PUBLIC;
+             ALTER DEFAULT PRIVILEGES IN SCHEMA {name} GRANT ALL ON TABLES TO {name}_api, {name}_service"
+        ))
+        .await;
+    let mut pipeline = TestPipeline::with_database(servers.kafka(), schema, "bypass", 1).await;
+    pipeline.produce(3).await;
+    pipeline.run_until_end().await;
+    pipeline.schema.execute(&format!("ALTER TABLE {} ENABLE ROW LEVEL SECURITY", pipeline.topic)).await;
+    pipeline.produce(3).await;
+    let run = async |arguments: &[&str]| command_output(pipeline.command(arguments).run(TIMEOUT).await);
+
+    run(&["run", "--until-end"]).await.assert_failure(3, "has row-level security, but");
+    assert_eq!(pipeline.schema.count(&pipeline.topic).await, 3);
+
+    let checked = run(&["check"]).await;
+    assert_eq!(checked.code, 3);
+    let fix = checked.out.lines().find_map(|line| line.split_once("Run: ")).expect(&checked.out).1;
+    assert!(fix.ends_with(&format!("FROM {name}_api")) && !fix.contains("outbox"), "{fix}");
+    pipeline.schema.execute(fix).await;
+
+    let letters = "oncesink_dead_letters";
+    for (change, code) in [
+        (
+            format!(
+                "GRANT SELECT (consumer_group, topic, partition_id, status, reason) ON {letters} TO {name}_api"
+            ),
+            0,
+        ),
+        (format!("GRANT SELECT (record_value) ON {letters} TO PUBLIC"), 3),
+        (format!("ALTER TABLE {letters} ENABLE ROW LEVEL SECURITY"), 0),
+    ] {
+        pipeline.schema.execute(&change).await;
+        assert_eq!(run(&["check"]).await.code, code, "{change}");
+    }
+
+    pipeline.run_until_end().await;
+    pipeline.assert_exactly_once().await;
+}
