@@ -6,12 +6,12 @@
 #   kubectl rollout restart deployment/oncesink deployment/oncesink-monitor
 ---
 apiVersion: v1
-kind: ConfigMap
+kind: Secret
 metadata:
-  name: "oncesink"
+  name: "oncesink-files"
   labels:
-    app.kubernetes.io/name: oncesink
-data:
+    app.kubernetes.io/name: oncesink-files
+stringData:
   oncesink.toml: |
     [kafka]
     brokers = "kafka:9092"
@@ -63,8 +63,8 @@ spec:
           type: RuntimeDefault
       volumes:
         - name: config
-          configMap:
-            name: "oncesink"
+          secret:
+            secretName: "oncesink-files"
         - name: secrets
           secret:
             secretName: "oncesink"
@@ -144,8 +144,8 @@ spec:
           type: RuntimeDefault
       volumes:
         - name: config
-          configMap:
-            name: "oncesink"
+          secret:
+            secretName: "oncesink-files"
         - name: secrets
           secret:
             secretName: "oncesink"

@@ -3,7 +3,10 @@
 without the values that an earlier chart lacked.
 */}}
 
-{{/* The entries of the ConfigMap. They never pass through tpl, so braces in them stay text. */}}
+{{/*
+The entries of the Secret with the files. They never pass through tpl, so braces in them stay text. They are
+encoded, because an upgrade does not delete an entry that was removed from stringData.
+*/}}
 {{- define "oncesink.files" -}}
 {{- if not .Values.config }}
   {{- fail "config is empty. Add a configuration file with --set-file config.NAME=FILE.toml" }}
@@ -18,6 +21,9 @@ without the values that an earlier chart lacked.
     {{- fail (printf "config.%s: there is another file named %s. Rename one of them" $name $file) }}
   {{- end }}
   {{- $_ := set $files $file $text }}
+{{- end }}
+{{- range $file, $text := $files }}
+  {{- $_ := set $files $file (b64enc $text) }}
 {{- end }}
 {{- toYaml $files }}
 {{- end }}
@@ -59,7 +65,7 @@ annotations:
   {{- mergeOverwrite $annotations $values.podAnnotations | toYaml | nindent 2 }}
 {{- end }}
 
-{{/* What the specs of all pods share. It takes root, configMap and account. */}}
+{{/* What the specs of all pods share. It takes root, account, and the name of the Secret in files. */}}
 {{- define "oncesink.pod" -}}
 {{- $values := .root.Values -}}
 securityContext:
@@ -81,8 +87,8 @@ imagePullSecrets:
 {{- end }}
 volumes:
   - name: config
-    configMap:
-      name: {{ quote .configMap }}
+    secret:
+      secretName: {{ quote .files }}
   {{- range $index, $name := $values.secrets }}
   - name: secrets{{ with $index }}-{{ . }}{{ end }}
     secret:

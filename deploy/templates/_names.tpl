@@ -10,6 +10,15 @@ a dependency, because any other name would replace the objects of installed rele
 {{- .Values.fullnameOverride | default $name }}
 {{- end }}
 
+{{/* Users name their own Secrets after the release or a Job, so the chart's have a suffix. */}}
+{{- define "oncesink.filesName" -}}
+{{ include "oncesink.name" . }}-files
+{{- end }}
+
+{{- define "oncesink.jobFilesName" -}}
+{{ include "oncesink.name" . }}-job-files
+{{- end }}
+
 {{- define "oncesink.serviceAccount" -}}
 {{ .Values.serviceAccount.name | default (ternary (include "oncesink.name" .) "" .Values.serviceAccount.create) }}
 {{- end }}

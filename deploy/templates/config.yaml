@@ -1,10 +1,6 @@
 apiVersion: v1
-kind: ConfigMap
+kind: Secret
 metadata:
-  {{- include "oncesink.metadata" (dict "root" . "name" (include "oncesink.name" .)) | nindent 2 }}
-  {{- with include "oncesink.passwordAnnotation" . }}
-  annotations:
-    {{- nindent 4 . }}
-  {{- end }}
+  {{- include "oncesink.metadata" (dict "root" . "name" (include "oncesink.filesName" .)) | nindent 2 }}
 data:
   {{- include "oncesink.files" . | nindent 2 }}

@@ -22,7 +22,7 @@ spec:
     spec:
       # Must cover preStop, the drain option (20 s) and the time to leave the consumer group.
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      {{- include "oncesink.pod" (dict "root" . "configMap" $name "account" $account) | nindent 6 }}
+      {{- include "oncesink.pod" (dict "root" . "files" (include "oncesink.filesName" .) "account" $account) | nindent 6 }}
       containers:
         - name: oncesink
           {{- include "oncesink.container" (dict "root" . "command" "run" "resources" .Values.resources) | nindent 10 }}

@@ -11,6 +11,7 @@
 {{- if $jobs }}
 {{- /* Both Jobs use the same copies, so a cloud role has to trust only one more account. */}}
 {{- $copy := printf "%s-migrate" (include "oncesink.name" .) }}
+{{- $files := include "oncesink.jobFilesName" . }}
 {{- $account := ternary $copy .Values.serviceAccount.name .Values.serviceAccount.create }}
 {{- $hook := dict "helm.sh/hook" "pre-install,pre-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- if .Values.serviceAccount.create -}}
@@ -24,14 +25,11 @@ automountServiceAccountToken: false
 {{- end }}
 ---
 apiVersion: v1
-kind: ConfigMap
+kind: Secret
 metadata:
-  {{- include "oncesink.metadata" (dict "root" . "name" $copy) | nindent 2 }}
+  {{- include "oncesink.metadata" (dict "root" . "name" $files) | nindent 2 }}
   annotations:
     {{- toYaml $hook | nindent 4 }}
-    {{- with include "oncesink.passwordAnnotation" . }}
-    {{- nindent 4 . }}
-    {{- end }}
 data:
   {{- include "oncesink.files" . | nindent 2 }}
 {{- range $index, $job := $jobs }}
@@ -54,7 +52,7 @@ spec:
         {{- toYaml $.Values.podAnnotations | nindent 8 }}
     spec:
       restartPolicy: Never
-      {{- include "oncesink.pod" (dict "root" $ "configMap" $copy "account" $account) | nindent 6 }}
+      {{- include "oncesink.pod" (dict "root" $ "files" $files "account" $account) | nindent 6 }}
       containers:
         - name: {{ $job.command }}
           {{- include "oncesink.container" (merge (dict "root" $ "resources" $.Values.resources) $job) | nindent 10 }}

@@ -14,7 +14,7 @@ spec:
     metadata:
       {{- include "oncesink.podMetadata" (dict "root" . "name" $name) | nindent 6 }}
     spec:
-      {{- include "oncesink.pod" (dict "root" . "configMap" (include "oncesink.name" .) "account" $account) | nindent 6 }}
+      {{- include "oncesink.pod" (dict "root" . "files" (include "oncesink.filesName" .) "account" $account) | nindent 6 }}
       containers:
         - name: monitor
           {{- include "oncesink.container" (dict "root" . "command" "monitor" "resources" .Values.monitor.resources) | nindent 10 }}

@@ -68,6 +68,15 @@ impl Cluster {
         ])
     }
 
+    /// Returns the text of each file in a Secret.
+    async fn files(&self, secret: &str) -> Value {
+        let mut files = self.get(&format!("secret/{secret}")).await["data"].take();
+        for text in files.as_object_mut().unwrap().values_mut() {
+            *text = String::from_utf8(openssl::base64::decode_block(string(text)).unwrap()).unwrap().into();
+        }
+        files
+    }
+
     /// Prepares the command of a workload, with its volumes in the working folder and its port on loopback.
     /// Each Secret has the key `url`.
     async fn container(&self, workload: &str, url: &str) -> Launch {
@@ -81,9 +90,9 @@ impl Cluster {
         for mount in items(&container["volumeMounts"]) {
             let volume =
                 items(&pod["volumes"]).iter().find(|volume| volume["name"] == mount["name"]).unwrap();
-            let files = match volume["configMap"]["name"].as_str() {
-                Some(name) => self.get(&format!("configmap/{name}")).await["data"].take(),
-                None if volume["secret"].is_object() => json!({ "url": url }),
+            let files = match volume["secret"]["secretName"].as_str() {
+                Some(name) if volume["name"] == "config" => self.files(name).await,
+                Some(_) => json!({ "url": url }),
                 None => continue,
             };
 
@@ -189,7 +198,7 @@ async fn a_release_loads_a_topic_and_a_changed_configuration_replaces_its_pods()
 
     cluster.deploy(&config, &url).await.assert_success();
     let files = json!({ "orders.toml": config, "notes.txt": "  {{ fail }}\r\n---\n\tend" });
-    assert_eq!(cluster.get("configmap/shop").await["data"], files);
+    assert_eq!(cluster.files("shop-files").await, files);
     cluster.assert_monitoring().await;
 
     pipeline.schema.guard_offsets().await;
@@ -267,7 +276,7 @@ async fn the_check_refuses_a_bad_upgrade_before_any_pod_changes() {
     pipeline.produce(20).await;
     pipeline.wait_for_all_rows().await;
 
-    let running = "deployment/shop deployment/shop-monitor configmap/shop";
+    let running = "deployment/shop deployment/shop-monitor secret/shop-files";
     let installed = cluster.get(running).await;
     for (right, wrong, reason) in [
         ("'right'", "'wrong'", "HTTP 401"),

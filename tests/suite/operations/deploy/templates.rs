@@ -63,7 +63,7 @@ async fn an_override_renames_every_object_and_every_reference() {
 
         for pod in pods(&objects) {
             find(&objects, "ServiceAccount", pod["spec"]["serviceAccountName"].as_str().unwrap());
-            find(&objects, "ConfigMap", pod["spec"]["volumes"][0]["configMap"]["name"].as_str().unwrap());
+            find(&objects, "Secret", pod["spec"]["volumes"][0]["secret"]["secretName"].as_str().unwrap());
         }
     }
 }
@@ -120,7 +120,7 @@ async fn the_check_has_the_login_of_the_sinks_with_or_without_a_migration() {
 
         assert_eq!(check["containers"][0]["envFrom"], sink["containers"][0]["envFrom"]);
         find(&objects, "ServiceAccount", check["serviceAccountName"].as_str().unwrap());
-        find(&objects, "ConfigMap", check["volumes"][0]["configMap"]["name"].as_str().unwrap());
+        find(&objects, "Secret", check["volumes"][0]["secret"]["secretName"].as_str().unwrap());
     }
 }
 
@@ -146,70 +146,32 @@ fn parent(values: &str) -> Launch {
 #[ignore = "slow"]
 async fn a_parent_chart_can_have_several_aliases() {
     let one = render(parent("refunds.enabled=false")).await;
-    assert_eq!(BTreeSet::from_iter(one.iter().map(name)), ["shop-orders", "shop-orders-monitor"].into());
+    assert_eq!(
+        BTreeSet::from_iter(one.iter().map(name)),
+        ["shop-orders", "shop-orders-files", "shop-orders-monitor"].into()
+    );
 
     // A dependency without an override keeps the names that it has in an installed release.
     let refunds = "refunds.image=i,refunds.config.a=x";
     let both = render(parent(refunds)).await;
-    let expected = ["shop", "shop-monitor", "shop-orders", "shop-orders-monitor"];
+    let expected =
+        ["shop", "shop-files", "shop-monitor", "shop-orders", "shop-orders-files", "shop-orders-monitor"];
     assert_eq!(BTreeSet::from_iter(both.iter().map(name)), expected.into());
 
     let same_name = parent(refunds).arg("--set=orders.nameOverride=");
     output(same_name).await.assert_failure(1, "both name their objects shop. Set nameOverride");
 }
 
-/// Returns the warning of both ConfigMaps for a configuration with these lines.
-async fn warning(lines: &[&str]) -> Option<String> {
-    let helm = template("image=i,check.enabled=true,files.login=hunter2").file("a", &lines.join("\n"));
-    let objects = render(helm.arg("--set-file=config.a=a")).await;
-
-    let annotation = |name| &find(&objects, "ConfigMap", name)["metadata"]["annotations"]["oncesink/warning"];
-    assert_eq!(annotation("shop"), annotation("shop-migrate"));
-    annotation("shop").as_str().map(str::to_owned)
-}
-
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn each_literal_secret_is_reported_by_its_line() {
-    let lines = [
-        r#"password = "hunter2""#,
-        r#""sasl.password"='hunter2' # Use ${env:PASSWORD} later."#,
-        "sasl.password = 1234",
-        "# password = 'hunter2'",
-        "password = '$${env:hunter2}'",
-        "password = '${file:/etc/oncesink/login}'",
-        "target = { url = '${env:URL}', password = 'hunter2' }",
-        "url = 'postgres://${env:USER}:hunter2@db/shop'",
-        "url = 'redis://:hunter2@cache'",
-        "url = 'postgres://db/shop?password=hunter2'",
-        "sasl.oauthbearer.client.secret = 'hunter2'",
-        "token = 'hunter2'",
-        "headers.Authorization = 'Bearer hunter2'",
-        "ssl.key.pem = '-----BEGIN PRIVATE KEY-----hunter2'",
-        "password = '''\nhunter2'''",
-    ];
-    let warning = warning(&lines).await.unwrap();
+async fn only_secrets_contain_the_files() {
+    let objects = render(full_template("config.b=password = 'hunter2',files.login=hunter2")).await;
 
-    let places = Vec::from_iter((1..=lines.len()).map(|line| format!("a.toml:{line}")));
-    assert!(warning.contains(&format!("at {}.", places.join(", "))), "{warning}");
-    assert!(!warning.contains("hunter2"), "{warning}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow"]
-async fn references_and_columns_are_not_reported_as_secrets() {
-    let lines = [
-        r#"password = "${env:PASSWORD}""#,
-        "password = '''${file:/run/secrets/database/password}'''",
-        "target = { password = '', url = 'postgres://app@db:5432/shop' }",
-        "url = 'postgres://app:${env:PASSWORD}@db/shop?password=${env:PASSWORD}'",
-        "headers.Authorization = 'Bearer ${env:TOKEN}'",
-        "sasl.oauthbearer.token.file = '/run/token'",
-        "columns.token = 'value.session'",
-        "[sinks.users.table.columns]",
-        "password = 'value.hash'",
-    ];
-    assert_eq!(warning(&lines).await, None);
+    let of_kind = |kind| objects.iter().filter(move |object| object["kind"].as_str() == Some(kind));
+    assert_eq!(Vec::from_iter(of_kind("ConfigMap").map(name)), ["shop-dashboard"]);
+    assert_eq!(Vec::from_iter(of_kind("Secret").map(name)), ["shop-files", "shop-job-files"]);
+    assert!(of_kind("Secret").all(|secret| secret["data"]["login"].as_str() == Some("aHVudGVyMg==")));
+    assert!(!format!("{objects:?}").contains("hunter2"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -227,6 +189,7 @@ async fn missing_and_mistyped_values_are_rejected() {
     for (values, message) in [
         ("config.a=x", "--set image="),
         ("image=i", "--set-file config.NAME"),
+        ("image=i,config.a=x,migrate.envFromSecrets={shop-job-files}", "a Secret of its own"),
         ("image=i,config.a=x,replica=3", "'replica' not allowed"),
         ("image=i,config.a=x,replicas=two", "/replicas"),
         ("image=i,config.a=x,podMonitor.enable=true", "'enable' not allowed"),
