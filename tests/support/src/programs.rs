@@ -118,6 +118,11 @@ pub fn mysql_client(name: &str) -> PathBuf {
     require(name)
 }
 
+/// Returns the client of MySQL itself, whose TLS options differ from MariaDB's.
+pub fn oracle_mysql_client() -> PathBuf {
+    crate::conda::programs("mysql-client", "8.4", "skip this test").join("mysql")
+}
+
 /// Returns SQLite's shell.
 pub fn sqlite3() -> PathBuf {
     find("sqlite3").unwrap_or_else(|| conda::programs("sqlite", "3", "install sqlite3").join("sqlite3"))

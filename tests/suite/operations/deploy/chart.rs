@@ -147,12 +147,11 @@ impl Cluster {
         check
     }
 
-    /// Returns the identity of each object, and the specification of those that select pods.
+    /// Returns the identity of each object, and the selector of those that select pods.
     async fn objects(&self) -> Vec<Value> {
         let objects = self.get("deployment,configmap,serviceaccount,podmonitor,prometheusrule,pdb").await;
         let describe = |object: &Value| {
-            let spec = object["spec"].get("selector").map(|_| &object["spec"]);
-            json!([object["metadata"]["name"], object["metadata"]["uid"], spec])
+            json!([object["metadata"]["name"], object["metadata"]["uid"], object["spec"]["selector"]])
         };
         items(&objects["items"]).iter().map(describe).collect()
     }
@@ -296,7 +295,7 @@ async fn the_check_refuses_a_bad_upgrade_before_any_pod_changes() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_release_of_the_earlier_chart_keeps_its_objects_and_pods() {
+async fn a_release_of_the_earlier_chart_keeps_its_objects_and_moves_its_files() {
     let cluster = Cluster::start().await;
     let config = "[kafka]\nsasl.password = 'literal'";
     let values = "--values=values --set-file=config.orders=config";
@@ -307,15 +306,18 @@ async fn a_release_of_the_earlier_chart_keeps_its_objects_and_pods() {
         .args([install.path("chart.tgz").to_str().unwrap(), &format!("{EARLIER_COMMIT}:deploy")]);
     output(archive).await.assert_success();
     output(install).await.assert_success();
-    let installed = cluster.objects().await;
+    let mut installed = cluster.objects().await;
     assert_eq!(installed.len(), 9);
+
+    // Only the ConfigMap with the files goes. It follows the two Deployments.
+    assert_eq!(installed.remove(2)[0], "shop");
 
     // With --reuse-values, the templates do not get the defaults of the current chart.
     for flags in ["--reuse-values", values] {
         let upgrade = cluster.bare_helm(&format!("upgrade shop --no-hooks {flags}"), config);
-        let notes = output(upgrade.arg(path("").to_str().unwrap())).await.assert_success();
+        output(upgrade.arg(path("").to_str().unwrap())).await.assert_success();
 
-        assert!(notes.contains("secret at orders.toml:2."), "{notes}");
+        assert_eq!(cluster.files("shop-files").await["orders.toml"], config);
         assert_eq!(cluster.objects().await, installed, "{flags}");
     }
 }

@@ -8,7 +8,7 @@ use oncesink::store::Store;
 use oncesink_test_support::mysql::SecuredMysql;
 use oncesink_test_support::postgres::SecuredPostgres;
 use oncesink_test_support::process::Launch;
-use oncesink_test_support::programs::{mysql_client, psql};
+use oncesink_test_support::programs::{oracle_mysql_client, psql};
 use oncesink_test_support::tls::{Authority, Identity};
 use oncesink_test_support::{Secured, eventually};
 use tokio::task::block_in_place;
@@ -96,9 +96,9 @@ async fn a_server_can_move_to_another_ca_of_the_bundle() {
 /// The system trusts `public`. A server that changes to a certificate from it must not get another login.
 async fn a_reconnect_does_not_trust_the_system<P: TestDatabaseServer>(
     mut fixture: SecuredPipeline<P>,
+    public: &Authority,
     set_identity: impl AsyncFn(&Identity),
 ) {
-    let public = Authority::new("public");
     let system_bundle = fixture.secured.path(&format!("{}.system", fixture.name));
     fs::write(&system_bundle, public.certificate()).unwrap();
     let pipeline = &mut fixture.pipeline;
@@ -126,7 +126,9 @@ async fn a_reconnect_to_postgres_trusts_only_the_file() {
     let server = block_in_place(|| SecuredPostgres::start_blocking(&secured.authority, &identity));
 
     let fixture = SecuredPipeline::on(&secured, &server, "reconnect", 1).await;
-    a_reconnect_does_not_trust_the_system(fixture, async |identity| server.set_identity(identity)).await;
+    let public = Authority::new("public");
+    a_reconnect_does_not_trust_the_system(fixture, &public, async |identity| server.set_identity(identity))
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -136,9 +138,14 @@ async fn a_reconnect_to_mysql_trusts_only_the_file() {
     let identity = secured.authority.issue("db", &["localhost"]);
     let server = block_in_place(|| SecuredMysql::start_blocking(&secured.authority, &identity));
 
+    let public = Authority::new("public");
+    server.trust(&public);
+
     let fixture = SecuredPipeline::mysql_on(&secured, &server, "reconnect", 1).await;
-    a_reconnect_does_not_trust_the_system(fixture, async |identity| server.set_identity(identity).await)
-        .await;
+    a_reconnect_does_not_trust_the_system(fixture, &public, async |identity| {
+        server.set_identity(identity).await
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -177,31 +184,37 @@ async fn mysql_logs_in_with_an_empty_cache_and_with_each_plugin() {
     }
 }
 
+/// Returns our root, an intermediate below it, and another root.
+fn authorities() -> [Authority; 3] {
+    let ours = Authority::new("ours");
+    let intermediate = ours.intermediate("intermediate");
+    [ours, intermediate, Authority::new("other")]
+}
+
 /// Returns certificates for a server, each with the contents of the client's CA file.
-fn certificates(ours: &Authority) -> [(Identity, String); 9] {
-    let (other, intermediate) = (Authority::new("other"), ours.intermediate("intermediate"));
+fn certificates([ours, intermediate, other]: &[Authority; 3]) -> [(Identity, String); 9] {
     [
         (ours.issue("db", &["localhost"]), ours),
         (ours.issue("db", &["127.0.0.1"]), ours),
         (ours.issue("localhost", &[]), ours),
         (ours.issue("127.0.0.1", &[]), ours),
         (ours.issue("localhost", &["elsewhere"]), ours),
-        (ours.issue_expired("db", &["localhost"]), ours),
         (other.issue("db", &["localhost"]), ours),
         (intermediate.issue("db", &["localhost"]), ours),
-        (intermediate.issue("db", &["localhost"]), &intermediate),
+        (intermediate.issue("db", &["localhost"]), intermediate),
+        (ours.issue_expired("db", &["localhost"]), ours),
     ]
     .map(|(identity, trusted)| (identity, trusted.certificate()))
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn postgres_is_accepted_exactly_if_psql_accepts_it() {
-    let ours = Authority::new("ours");
-    let server = block_in_place(|| SecuredPostgres::start_blocking(&ours, &ours.issue("db", &[])));
+    let authorities @ [ours, ..] = &authorities();
+    let server = block_in_place(|| SecuredPostgres::start_blocking(ours, &ours.issue("db", &[])));
     let ca = tempfile::NamedTempFile::new().unwrap();
     let mut accepted = 0;
 
-    for (nth, (identity, trusted)) in certificates(&ours).into_iter().enumerate() {
+    for (nth, (identity, trusted)) in certificates(authorities).into_iter().enumerate() {
         fs::write(&ca, trusted).unwrap();
         server.change_identity(&identity).await;
 
@@ -229,13 +242,16 @@ async fn postgres_is_accepted_exactly_if_psql_accepts_it() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn mysql_is_accepted_exactly_if_its_client_accepts_it() {
-    let ours = Authority::new("ours");
-    let server = block_in_place(|| SecuredMysql::start_blocking(&ours, &ours.issue("db", &[])));
+    let authorities @ [ours, intermediate, other] = &authorities();
+    let server = block_in_place(|| SecuredMysql::start_blocking(ours, &ours.issue("db", &[])));
+    server.trust(intermediate);
+    server.trust(other);
     let database = server.database("client").await;
     let ca = tempfile::NamedTempFile::new().unwrap();
     let mut accepted = 0;
 
-    for (nth, (identity, trusted)) in certificates(&ours).into_iter().enumerate() {
+    // MySQL does not load the expired certificate, which is the last one.
+    for (nth, (identity, trusted)) in certificates(authorities).into_iter().enumerate().take(8) {
         fs::write(&ca, trusted).unwrap();
         server.set_identity(&identity).await;
 
@@ -246,7 +262,7 @@ async fn mysql_is_accepted_exactly_if_its_client_accepts_it() {
             let options = format!(
                 "--no-defaults --protocol=TCP -uroot -h{host} -P{port} --ssl-mode={mode} --ssl-ca={ca}"
             );
-            let client = Launch::new(mysql_client("mysql")).args(options.split(' ')).arg("--execute=DO 1");
+            let client = Launch::new(oracle_mysql_client()).args(options.split(' ')).arg("--execute=DO 1");
             let (code, lines) = client.run(TIMEOUT).await;
             let url =
                 format!("mysql://root@{host}:{port}/{name}?ssl-mode={mode}&ssl-ca={ca}&connect-timeout=60");
@@ -256,5 +272,5 @@ async fn mysql_is_accepted_exactly_if_its_client_accepts_it() {
             accepted += usize::from(ours.is_ok());
         }
     }
-    assert_eq!(accepted, 9);
+    assert_eq!(accepted, 11);
 }

@@ -35,6 +35,13 @@ impl SecuredMysql {
         Self { server, folder }
     }
 
+    /// Adds an authority for the next [`Self::set_identity`]. MySQL loads only a certificate that it can verify.
+    pub fn trust(&self, authority: &Authority) {
+        let path = self.folder.path().join("ca.pem");
+        let trusted = fs::read_to_string(&path).expect("reading a certificate");
+        fs::write(path, trusted + &authority.certificate()).expect("writing a certificate");
+    }
+
     /// Replaces the running server's certificate for new sessions. Open sessions are not affected.
     pub async fn set_identity(&self, identity: &Identity) {
         write_identity(&self.folder, identity);
