@@ -496,6 +496,11 @@ fn reading(sink: &SinkStatus) -> LagReading {
         lag: sink.flow.lag_records,
         position: offsets.clone().reduce(i64::saturating_add).filter(|_| sink.kind != GroupKind::Relay),
         partitions: offsets.count(),
+        epochs: sink
+            .partitions
+            .iter()
+            .filter_map(|partition| partition.owner_epoch)
+            .reduce(i64::saturating_add),
         is_local: false,
     }
 }

@@ -127,6 +127,7 @@ impl SnapshotCollector {
                 lag: partitions.iter().map(|partition| partition.lag_records).sum(),
                 position: partitions.iter().map(|partition| partition.stored_offset).sum(),
                 partitions: partitions.len(),
+                epochs: None,
                 is_local: true,
             };
             (!partitions.is_empty()).then(|| (sink.group.clone(), reading))

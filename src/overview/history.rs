@@ -25,6 +25,8 @@ pub(super) struct LagReading {
     pub(super) position: Option<i64>,
     /// The number of partitions that have a stored offset.
     pub(super) partitions: usize,
+    /// The sum of their owner epochs. It grows at each claim, and whenever a command moves an offset.
+    pub(super) epochs: Option<i64>,
     /// Whether it covers only the partitions of this process.
     pub(super) is_local: bool,
 }
@@ -56,14 +58,16 @@ impl LagHistory {
     }
 }
 
-/// Returns the throughput at the last reading. It is not measured across a gap, a new partition or a rewind.
+/// Returns the throughput at the last reading. It is not measured across a gap, a new partition, a rewind or a
+/// new epoch, so that the records that a reset passes over do not count.
 fn rate(readings: &[(i64, LagReading)]) -> Option<f64> {
     let ((now, last), earlier) = readings.split_last()?;
     let end = last.position?;
     let (mut since, mut start) = (*now, end);
     for (at, reading) in earlier.iter().rev() {
+        let is_same_run = reading.partitions == last.partitions && reading.epochs == last.epochs;
         match reading.position {
-            Some(position) if position <= start && reading.partitions == last.partitions => {
+            Some(position) if position <= start && is_same_run => {
                 (since, start) = (*at, position);
             }
             _ => break,
@@ -143,12 +147,25 @@ mod tests {
     }
 
     #[test]
+    fn records_that_a_reset_passes_over_are_not_throughput() {
+        let readings = [(100, 1), (200, 1), (9000, 2), (9050, 2)].map(|(position, epochs)| LagReading {
+            position: Some(position),
+            epochs: Some(epochs),
+            ..LagReading::default()
+        });
+        let readings = Vec::from_iter((0..).step_by(1000).zip(readings));
+
+        assert_eq!([2, 3, 4].map(|seen| rate(&readings[..seen])), [Some(100.0), None, Some(50.0)]);
+    }
+
+    #[test]
     fn throughput_is_not_measured_across_a_rewind_or_from_a_part_of_the_group() {
         let mut history = LagHistory::default();
         let readings =
             [(100, 2, true), (300, 2, true), (350, 1, true), (500, 2, false), (0, 2, false), (50, 2, false)];
         for (second, (position, partitions, is_local)) in (0..).zip(readings) {
-            let reading = LagReading { lag: Some(7), position: Some(position), partitions, is_local };
+            let reading =
+                LagReading { lag: Some(7), position: Some(position), partitions, epochs: None, is_local };
             history.add(second * 1000, HashMap::from([("g".to_owned(), reading)]));
         }
         let points = history.points("g", 2);

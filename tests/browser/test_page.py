@@ -2,6 +2,7 @@
 
 import os
 import re
+import signal
 import time
 import unittest
 from contextlib import ExitStack
@@ -114,6 +115,63 @@ class StatusPage(unittest.TestCase):
         process.kill()
         self.shows("#stale", "This data is stale")
         self.browser.screenshot(Path(os.environ["ONCESINK_TEST_SCREENSHOTS"], "stale-light.png"))
+
+    def test_a_selection_and_the_focus_stay_with_their_partition(self) -> None:
+        long_name = "orders_" + "x" * 50
+        shop = Shop(self.cleanup, {"orders": 4, long_name: 1})
+        _, url = shop.start("run")
+        self.browser.open(url)
+        shop.send("orders", 3, CONTENT)
+        self.shows("#problems", "skip orders shop.orders/3")
+        self.browser.evaluate(
+            "(code => (code.nextElementSibling.focus(), getSelection().selectAllChildren(code)))"
+            "(document.querySelector('.fix[data-key*=\" skip \"] code'))"
+        )
+
+        # The first card now belongs to another partition.
+        shop.send("orders", 0, CONTENT)
+        self.shows("#problems", "skip orders shop.orders/0")
+        self.assertIn("skip orders shop.orders/3", self.browser.evaluate("getSelection().toString()"))
+        focused = "document.activeElement.previousElementSibling.textContent"
+        self.assertIn("skip orders shop.orders/3", self.browser.evaluate(focused))
+
+        # The other sink moves to the top.
+        self.browser.evaluate("document.getElementById(arguments[0]).firstElementChild.focus()", f"partitions-webshop-{long_name}")
+        shop.send(long_name, 0, CONTENT)
+        for partition in (0, 3):
+            shop.command("skip", "orders", f"shop.orders/{partition}", "--expect", "0", "--reason", "a test")
+        eventually(lambda: self.browser.text(".sink h3").split(), lambda names: names == [long_name, "orders"])
+        self.assertIn(long_name, self.browser.evaluate("document.activeElement.parentElement.id"))
+        self.shows("h1", "1 partition is stopped")
+        self.shows("#lag", "1 record")
+        self.assertEqual(self.browser.text("#lag"), "1 record")
+
+        self.browser.emulate(*LAYOUTS["phone"])
+        self.assertLess(self.browser.evaluate("document.querySelector('td.n').getBoundingClientRect().right"), 390)
+
+        shop.command("pause", "orders", "--reason", "a test")
+        self.shows("#events", "paused orders")
+
+        self.browser.press("/stopped")
+        self.shows("#filter-result", "1 partition matches. 4 are hidden.")
+        self.browser.press("x")
+        self.shows("#filter-result", "No partition matches. 5 are hidden.")
+
+    def test_a_frozen_or_killed_process_gets_no_all_clear(self) -> None:
+        shop = Shop(self.cleanup, {"orders": 1})
+        process, url = shop.start("run")
+        self.browser.open(url)
+
+        for stop in (signal.SIGSTOP, signal.SIGKILL):
+            self.shows("h1", "Everything is flowing")
+            process.send_signal(stop)
+            began = time.monotonic()
+            self.shows("#stale", "This data is stale")
+
+            self.assertLess(time.monotonic() - began, 5)
+            self.assertEqual(self.browser.text("h1"), "The current state is unknown")
+            self.assertNotIn("Up to date", self.browser.text("main"))
+            process.send_signal(signal.SIGCONT)
 
     def test_the_monitor_with_a_thousand_partitions(self) -> None:
         shop = Shop(self.cleanup, {"clicks": 1000})

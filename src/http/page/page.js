@@ -3,22 +3,32 @@
 "use strict";
 
 const REQUEST_TIMEOUT_MS = 15000;
+// A small request shows that the process is alive, even while a snapshot takes long. Together, these two times
+// stay below five seconds.
+const HEARTBEAT_INTERVAL_MS = 1000;
+const HEARTBEAT_TIMEOUT_MS = 3000;
+const NO_ANSWER = "The process does not answer.";
+
 const main = document.querySelector("main");
 // When the last new snapshot arrived. The server's clock is not used, because it may differ from ours.
 let receivedAt = Date.now();
 let failure = null;
+let isAlive = true;
 let timer = null;
 let isFetching = false;
 
 // The reader controls these attributes.
 const isLocal = (name) => name === "open" || name === "hidden";
 
+// A command is its own key, so the text of a selected command never changes.
+const keyOf = (node) => node.id || node.dataset?.key;
+
 function patch(current, next) {
   if (current.nodeType !== Node.ELEMENT_NODE) {
     if (current.nodeValue !== next.nodeValue) current.nodeValue = next.nodeValue;
     return;
   }
-  if (current.isEqualNode(next)) return;
+  if (current.isEqualNode(next) || current.id === "filter-result") return;
   for (const name of current.getAttributeNames()) {
     if (!isLocal(name) && !next.hasAttribute(name)) current.removeAttribute(name);
   }
@@ -28,27 +38,30 @@ function patch(current, next) {
   patchChildren(current, next);
 }
 
-// Elements with an id are matched by it, and other nodes by their position.
+// Elements with a key are matched by it, and other nodes by their position.
 function patchChildren(parent, next) {
-  const wantedIds = new Set(Array.from(next.children, (child) => child.id));
+  const wantedKeys = new Set(Array.from(next.children, keyOf));
   for (const child of Array.from(parent.children)) {
-    if (child.id && !wantedIds.has(child.id)) child.remove();
+    if (keyOf(child) && !wantedKeys.has(keyOf(child))) child.remove();
   }
-  const byId = new Map(Array.from(parent.children, (child) => [child.id, child]));
+
+  const unused = new Map(Array.from(parent.children, (child) => [keyOf(child), child]));
   let cursor = parent.firstChild;
   for (const wanted of Array.from(next.childNodes)) {
-    const keyed = wanted.id && byId.get(wanted.id);
-    while (keyed && cursor !== keyed && !cursor.id) {
+    const keyed = keyOf(wanted) && unused.get(keyOf(wanted));
+    unused.delete(keyOf(wanted));
+    while (keyed && cursor !== keyed && !keyOf(cursor)) {
       const obsolete = cursor;
       cursor = cursor.nextSibling;
       obsolete.remove();
     }
-    const isSameKind = cursor && !wanted.id && !cursor.id && cursor.nodeName === wanted.nodeName;
+    const isSameKind = cursor && !keyOf(wanted) && !keyOf(cursor) && cursor.nodeName === wanted.nodeName;
     const match = keyed || (isSameKind ? cursor : null);
     if (match && match === cursor) cursor = cursor.nextSibling;
     else parent.insertBefore(match || wanted, cursor);
     if (match) patch(match, wanted);
   }
+
   while (cursor) {
     const obsolete = cursor;
     cursor = cursor.nextSibling;
@@ -56,39 +69,108 @@ function patchChildren(parent, next) {
   }
 }
 
+// Returns a function that finds this node after an update, or the one that has taken its place under the same key.
+function bookmark(node) {
+  if (!main.contains(node)) return () => null;
+
+  const path = [];
+  let keyed = node;
+  while (keyed !== main && !keyOf(keyed)) {
+    path.unshift(Array.from(keyed.parentNode.childNodes).indexOf(keyed));
+    keyed = keyed.parentNode;
+  }
+
+  return () => {
+    const same = () => Array.from(main.querySelectorAll("[data-key]")).find((other) => keyOf(other) === keyOf(keyed));
+    const found = node.isConnected ? node : path.reduce((parent, nth) => parent?.childNodes[nth], same());
+    // A problem may have moved among those that are folded away.
+    const folded = found?.parentElement.closest("#more-problems .problem")?.parentElement;
+    if (folded) folded.open = true;
+    return found;
+  };
+}
+
+// Applies an update. The browser drops the focus and the selection of a node that moves, so they are restored.
+function update(next) {
+  const selection = getSelection();
+  const { anchorOffset, focusOffset } = selection;
+  const selected = selection.isCollapsed ? "" : selection.toString();
+  const marks = [document.activeElement, selection.anchorNode, selection.focusNode].map(bookmark);
+
+  patch(main, next);
+  applyFilter();
+
+  const [active, anchor, focus] = marks.map((find) => find());
+  if (active && active !== document.activeElement) active.focus({ preventScroll: true });
+  const fits = (node, offset) => node && offset <= (node.length ?? node.childNodes.length);
+  if (selected && selection.toString() !== selected) {
+    const isKept = fits(anchor, anchorOffset) && fits(focus, focusOffset);
+    if (isKept) selection.setBaseAndExtent(anchor, anchorOffset, focus, focusOffset);
+    if (selection.toString() !== selected) selection.removeAllRanges();
+  }
+}
+
 function applyFilter() {
   const words = (document.getElementById("filter")?.value ?? "").toLowerCase().split(" ").filter(Boolean);
+  let [shown, hidden] = [0, 0];
   for (const sink of document.querySelectorAll(".sink")) {
-    let matches = 0;
+    const shownBefore = shown;
     for (const row of sink.querySelectorAll("tbody tr")) {
       const text = [0, 1, 5].map((column) => row.cells[column].textContent).join(" ").toLowerCase();
       const isHidden = !words.every((word) => text.includes(word));
       if (row.hidden !== isHidden) row.hidden = isHidden;
-      if (!isHidden) matches += 1;
+      if (isHidden) hidden += 1;
+      else shown += 1;
     }
-    sink.classList.toggle("unmatched", words.length > 0 && matches === 0);
+    sink.classList.toggle("unmatched", words.length > 0 && shown === shownBefore);
   }
+
+  const result = document.getElementById("filter-result");
+  if (result) setText(result, words.length > 0 ? describeFilter(shown, hidden) : "");
+}
+
+function describeFilter(shown, hidden) {
+  const count = (number) => number.toLocaleString("en");
+  const matches = shown > 1 ? `${count(shown)} partitions match.` : `${shown || "No"} partition matches.`;
+  return `${matches} ${count(hidden)} ${hidden === 1 ? "is" : "are"} hidden.`;
 }
 
 function setText(element, text) {
   if (element.textContent !== text) element.textContent = text;
 }
 
+const isStale = () => !isAlive || failure !== null || Date.now() - receivedAt > Number(main.dataset.staleAfter);
+
 function showFreshness() {
   const age = Date.now() - receivedAt;
-  const isStale = failure !== null || age > Number(main.dataset.staleAfter);
+  const isLive = !isStale() && age <= Number(main.dataset.interval) + 5000;
   const seconds = Math.round(age / 1000);
   const ago = seconds < 120 ? `${seconds} s ago` : `${Math.round(seconds / 60)} min ago`;
-  setText(document.getElementById("freshness"), isStale ? `Updated ${ago}` : "Live");
-  document.body.classList.toggle("is-stale", isStale);
-  document.body.classList.toggle("is-live", !isStale);
+  setText(document.getElementById("freshness"), isLive ? "Live" : `Updated ${ago}`);
+  document.body.classList.toggle("is-stale", isStale());
+  document.body.classList.toggle("is-live", isLive);
+
   const banner = document.getElementById("stale");
-  banner.hidden = !isStale;
-  if (isStale) {
-    const time = new Date(receivedAt).toLocaleTimeString();
-    setText(banner, `This data is stale. It was last updated at ${time}. ${failure ?? ""}`);
-    document.title = "Stale · oncesink";
+  banner.hidden = !isStale();
+  if (!isStale()) return;
+
+  const time = new Date(receivedAt).toLocaleTimeString();
+  setText(banner, `This data is stale. It was last updated at ${time}. ${isAlive ? (failure ?? "") : NO_ANSWER}`);
+  document.title = "Stale · oncesink";
+  // The next update restores what the old data says.
+  if (main.dataset.collected === "0") return;
+  main.dataset.collected = "stale";
+  setText(main.querySelector("h1"), "The current state is unknown");
+  for (const verdict of main.querySelectorAll(".catch-up")) setText(verdict, "–");
+}
+
+async function heartbeat() {
+  if (!document.hidden) {
+    const request = fetch("assets/icon.svg", { method: "HEAD", signal: AbortSignal.timeout(HEARTBEAT_TIMEOUT_MS) });
+    isAlive = await request.then((response) => response.ok, () => false);
+    showFreshness();
   }
+  setTimeout(heartbeat, HEARTBEAT_INTERVAL_MS);
 }
 
 async function refresh() {
@@ -107,12 +189,11 @@ async function refresh() {
       }
       document.title = page.title;
       setText(document.querySelector(".process"), page.querySelector(".process").textContent);
-      patch(main, next);
-      applyFilter();
+      update(next);
       receivedAt = Date.now();
     }
   } catch {
-    failure = "The process does not answer.";
+    failure = NO_ANSWER;
   }
   isFetching = false;
   showFreshness();
@@ -147,4 +228,5 @@ document.addEventListener("visibilitychange", refresh);
 
 showFreshness();
 setInterval(showFreshness, 1000);
+setTimeout(heartbeat, HEARTBEAT_INTERVAL_MS);
 timer = setTimeout(refresh, 1000);
