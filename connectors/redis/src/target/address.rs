@@ -55,8 +55,9 @@ pub(super) struct Address {
     pub(super) database: u32,
     pub(super) login: Login,
     pub(super) tls: Option<TlsFiles>,
-    /// Whether the append-only file is rewritten before the first write after a start of the server.
-    pub(super) rewrites_aof: bool,
+    /// Whether the append-only file is rewritten before the first write after a start of the server. By
+    /// default, that depends on the server and on the sink.
+    pub(super) rewrites_aof: Option<bool>,
 }
 
 impl Address {
@@ -105,7 +106,7 @@ impl Address {
         };
 
         let tls = tls_files(scheme, &mut parameters)?;
-        let rewrites_aof = parameters.remove("rewrite_aof").map_or(Ok(false), |value| value.parse());
+        let rewrites_aof = parameters.remove("rewrite_aof").map(|value| value.parse()).transpose();
         let rewrites_aof = rewrites_aof.map_err(|_| "the parameter rewrite_aof must be true or false")?;
         if !parameters.is_empty() {
             return Err(invalid(

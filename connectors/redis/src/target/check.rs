@@ -3,10 +3,10 @@
 use oncesink_engine::Failure;
 use oncesink_engine::entries::TargetCheck;
 
+use super::Redis;
 use super::client::InspectedConnection;
 use super::connection::{CallError, Connection};
 use super::risks::RiskFactors;
-use super::{Redis, expiring_operations};
 use crate::config::{Command, OperationMapping};
 
 /// Asks whether the user may run a command, without running it.
@@ -49,18 +49,20 @@ pub(super) async fn check(target: &Redis) -> Result<TargetCheck, Failure> {
 
 async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure> {
     let address = target.client.address()?;
-    let InspectedConnection { mut connection, info, server, .. } = target.client.connect().await?;
-    check.server_version = Some(info.version());
+    let mut open = target.client.connect().await?;
+    check.server_version = Some(open.info.version());
     check.entries = Some(target.own.entries.clone());
     check.user = Some(address.login.user.clone().unwrap_or_else(|| "default".to_owned()));
     check.encryption = Some(if address.tls.is_some() { "TLS" } else { "not encrypted" }.to_owned());
 
-    check.problems = info.problems();
+    check.problems = target.client.problems(&open.info);
     if !check.problems.is_empty() {
         return Ok(());
     }
-    info.require_ready()?;
+    open.info.require_ready()?;
 
+    let rewrites_aof = target.client.rewrites_aof(&mut open).await?;
+    let InspectedConnection { mut connection, info, server, .. } = open;
     let default_user_may_write = match address.login.user.as_deref() {
         None | Some("default") => Some(true),
         Some(_) => default_user_may_write(target, &mut connection).await?,
@@ -72,8 +74,8 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
         save: setting(&mut connection, "save").await?,
         load_truncated: setting(&mut connection, "aof-load-truncated").await?,
         default_user_may_write,
-        rewrites_aof: address.rewrites_aof,
-        expiring: expiring_operations(&target.mappings),
+        rewrites_aof,
+        expiring: target.client.totals.expiring.clone(),
     };
     risks.explain(check);
 
@@ -84,7 +86,7 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
         ));
         check.warnings.extend(sentinels.problems().await);
     }
-    if address.rewrites_aof && !is_available(&mut connection, &["BGREWRITEAOF"]).await? {
+    if address.rewrites_aof == Some(true) && !is_available(&mut connection, &["BGREWRITEAOF"]).await? {
         let problem = "url has rewrite_aof=true, but the user may not run BGREWRITEAOF; grant +bgrewriteaof";
         check.problems.push(problem.to_owned());
     }
@@ -178,7 +180,7 @@ async fn default_user_may_write(
 }
 
 /// Returns a setting of the server, or `None` if the user may not read it.
-async fn setting(connection: &mut Connection, name: &str) -> Result<Option<String>, Failure> {
+pub(super) async fn setting(connection: &mut Connection, name: &str) -> Result<Option<String>, Failure> {
     Ok(optional::<Vec<String>>(connection, &["CONFIG", "GET", name]).await?.and_then(|mut pair| pair.pop()))
 }
 
@@ -195,7 +197,7 @@ async fn optional<T: redis::FromRedisValue>(
 }
 
 /// Returns whether the server has a command, and the user may run it.
-async fn is_available(connection: &mut Connection, words: &[&str]) -> Result<bool, Failure> {
+pub(super) async fn is_available(connection: &mut Connection, words: &[&str]) -> Result<bool, Failure> {
     let reply = connection.call(redis::cmd("EVAL").arg(IS_ALLOWED).arg(0).arg(words)).await;
     Ok(unless_rejected(reply)?.unwrap_or(false))
 }

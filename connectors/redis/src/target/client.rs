@@ -12,9 +12,10 @@ use redis::{Cmd, FromRedisValue};
 use tokio::time::timeout;
 
 use super::address::{Address, Endpoint};
+use super::check::{is_available, setting};
 use super::connection::{CallError, Connection, refused};
 use super::integrity::{DamageGuard, rewrite_once};
-use super::risks::EvictionWatcher;
+use super::risks::eviction_problem;
 use super::sentinel::Sentinels;
 use super::server::ServerInfo;
 
@@ -29,7 +30,15 @@ pub(super) struct InspectedConnection {
     pub(super) info: ServerInfo,
     pub(super) server: Endpoint,
     inspected_at: Instant,
-    rewrites_aof: bool,
+    /// The URL's choice, or the default once a write has needed it.
+    rewrites_aof: Option<bool>,
+}
+
+/// The increments and streams of a sink, which a repeated or a lost command leaves wrong for good.
+pub(super) struct Totals {
+    pub(super) exist: bool,
+    /// The names of the operations that accumulate in keys with an expiry.
+    pub(super) expiring: Option<String>,
 }
 
 /// The connections to one server, or to the primary that the sentinels name.
@@ -37,20 +46,15 @@ pub(super) struct Client {
     url: Secret,
     password: Option<Secret>,
     pub(super) damage: DamageGuard,
-    evictions: Option<EvictionWatcher>,
+    pub(super) totals: Totals,
     /// The first connection starts the polling, if the URL names sentinels.
     pub(super) sentinels: OnceLock<Sentinels>,
     idle: Mutex<Vec<InspectedConnection>>,
 }
 
 impl Client {
-    pub(super) fn new(
-        url: Secret,
-        password: Option<Secret>,
-        damage: DamageGuard,
-        evictions: Option<EvictionWatcher>,
-    ) -> Self {
-        Self { url, password, damage, evictions, sentinels: OnceLock::new(), idle: Mutex::default() }
+    pub(super) fn new(url: Secret, password: Option<Secret>, damage: DamageGuard, totals: Totals) -> Self {
+        Self { url, password, damage, totals, sentinels: OnceLock::new(), idle: Mutex::default() }
     }
 
     /// Returns the address with the current contents of the secrets' files.
@@ -89,10 +93,37 @@ impl Client {
     /// Runs a command that may write.
     pub(super) async fn write<T: FromRedisValue>(&self, command: &Cmd) -> Result<T, CallError> {
         let mut open = self.take_connection().await.map_err(CallError::NotApplied)?;
-        if open.rewrites_aof {
-            rewrite_once(&mut open.connection, &mut open.info).await.map_err(CallError::NotApplied)?;
+        if open.info.may_have_fragment()
+            && self.rewrites_aof(&mut open).await.map_err(CallError::NotApplied)?
+        {
+            match rewrite_once(&mut open.connection, &mut open.info).await {
+                // A hosted server can reject a command that its ACL allows.
+                Err(failure)
+                    if failure.refused && self.address().is_ok_and(|url| url.rewrites_aof.is_none()) =>
+                {
+                    tracing::warn!(
+                        "cannot rewrite the append-only file: {failure}. If a crash cuts off that file, the \
+                         sink can stop after a later restart. Set aof-load-truncated to no"
+                    );
+                    open.rewrites_aof = Some(false);
+                }
+                result => result.map_err(CallError::NotApplied)?,
+            }
         }
         self.call_on(open, command).await
+    }
+
+    /// Returns whether the append-only file is rewritten before the first write. By default, it is for a sink
+    /// with totals, if the server may keep a fragment of a batch and the user may have the file rewritten.
+    pub(super) async fn rewrites_aof(&self, open: &mut InspectedConnection) -> Result<bool, Failure> {
+        if let Some(choice) = open.rewrites_aof {
+            return Ok(choice);
+        }
+
+        let rewrites = self.totals.exist
+            && is_available(&mut open.connection, &["BGREWRITEAOF"]).await?
+            && setting(&mut open.connection, "aof-load-truncated").await?.as_deref() != Some("no");
+        Ok(*open.rewrites_aof.insert(rewrites))
     }
 
     async fn call_on<T: FromRedisValue>(
@@ -146,11 +177,20 @@ impl Client {
         self.inspect(&open.info).is_ok()
     }
 
+    /// Returns the reasons why this sink must not use the server, each with its fix.
+    pub(super) fn problems(&self, info: &ServerInfo) -> Vec<String> {
+        let mut problems = info.problems();
+        problems.extend(
+            self.totals.expiring.as_deref().and_then(|operations| eviction_problem(info, operations)),
+        );
+        problems
+    }
+
     fn inspect(&self, info: &ServerInfo) -> Result<(), Failure> {
-        if let Some(evictions) = &self.evictions {
-            evictions.observe(info);
+        match self.problems(info).as_slice() {
+            [] => info.require_ready(),
+            problems => Err(refused(problems.join("; "))),
         }
-        require_suitable(info)
     }
 
     fn idle(&self) -> MutexGuard<'_, Vec<InspectedConnection>> {
@@ -174,11 +214,4 @@ async fn connect_to(server: &Endpoint, address: &Address) -> Result<InspectedCon
         let message = format!("Redis did not answer within {} s of connecting", CONNECT_TIMEOUT.as_secs());
         Err(Failure::new(Class::Transient, message))
     })
-}
-
-fn require_suitable(info: &ServerInfo) -> Result<(), Failure> {
-    match info.problems().as_slice() {
-        [] => info.require_ready(),
-        problems => Err(refused(problems.join("; "))),
-    }
 }

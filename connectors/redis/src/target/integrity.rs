@@ -121,8 +121,8 @@ pub(super) async fn rewrite_once(connection: &mut Connection, info: &mut ServerI
     let (began, mut is_requested) = (Instant::now(), false);
     while info.may_have_fragment() {
         if began.elapsed() > REWRITE_WAIT {
-            let message = "waiting until Redis has rewritten its append-only file, because url has \
-                           rewrite_aof=true. If this does not end, see the server's log";
+            let message = "waiting until Redis has rewritten its append-only file, which may have a \
+                           fragment of a batch. If this does not end, see the server's log";
             return Err(Failure::new(Class::Transient, message));
         }
         sleep_and_refresh(connection, info).await?;

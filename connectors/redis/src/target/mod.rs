@@ -24,10 +24,9 @@ use oncesink_engine::entries::{CommitOutcome, EntryTarget, EntryUpdate, TargetCh
 use oncesink_engine::internal::entries::EventIdCapacity;
 
 use self::address::Address;
-use self::client::Client;
+use self::client::{Client, Totals};
 use self::connection::{CallError, refused};
 use self::integrity::{Damage, DamageGuard};
-use self::risks::EvictionWatcher;
 use self::script::{ScriptCall, ScriptMode};
 use self::search::KeySearch;
 use crate::config::{Command, OperationMapping, RedisConfig, Template};
@@ -207,9 +206,12 @@ impl EntryTarget for Redis {
         let own = OwnKeys { entries: name("entries"), index: name("index"), scripts: name("scripts") };
         let mappings = mappings.unwrap_or_default();
         let damage = DamageGuard { key: own.scripts.clone(), sink: sink.name.clone() };
-        let evictions = expiring_operations(&mappings).map(EvictionWatcher::new);
+        let totals = Totals {
+            exist: mappings.iter().any(|mapping| mapping.command.accumulates()),
+            expiring: expiring_operations(&mappings),
+        };
         Ok(Self {
-            client: Arc::new(Client::new(target.url.clone(), target.password.clone(), damage, evictions)),
+            client: Arc::new(Client::new(target.url.clone(), target.password.clone(), damage, totals)),
             own,
             mappings,
             has_dedupe: sink.dedupe.is_some(),

@@ -1,13 +1,8 @@
 //! Explains how a server can lose data in a crash, or when its memory is full.
 
-use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
-
 use oncesink_engine::entries::TargetCheck;
 
 use super::server::ServerInfo;
-
-const EVICTION_WARNING_EVERY: Duration = Duration::from_secs(60);
 
 /// What decides the risks of a sink. A setting of the server is `None` if the user may not read it.
 pub(super) struct RiskFactors<'r> {
@@ -81,8 +76,8 @@ impl RiskFactors<'_> {
         };
         Some(format!(
             "{finding}: if a crash cuts off the append-only file within a batch, a later restart can apply a \
-             part of that batch twice, and the sink then stops. Set it to no and run BGREWRITEAOF once, or add \
-             rewrite_aof=true to url"
+             part of that batch twice, and the sink then stops. Set it to no and run BGREWRITEAOF once, or \
+             grant +bgrewriteaof and add rewrite_aof=true to url"
         ))
     }
 
@@ -100,11 +95,10 @@ impl RiskFactors<'_> {
     }
 
     fn explain_expiry(&self, check: &mut TargetCheck) {
-        let evicting = self.info.get("maxmemory_policy").filter(|policy| policy.starts_with("volatile-"));
-        match (evicting, &self.expiring) {
+        match (self.info.volatile_policy(), &self.expiring) {
             (Some(policy), Some(operations)) => check.warnings.push(format!(
-                "maxmemory-policy is {policy}: a full server evicts the keys of {operations}, and their records \
-                 are not written again. Remove the option expire, or set maxmemory-policy to noeviction"
+                "maxmemory-policy is {policy}: a full server evicts the keys of {operations}, and the sink \
+                 then stops. Remove the option expire, or set maxmemory-policy to noeviction"
             )),
             (Some(policy), None) => check.notes.push(format!(
                 "maxmemory-policy is {policy}: the offsets are safe, but keys with an expiry can be evicted early"
@@ -121,38 +115,15 @@ impl RiskFactors<'_> {
     }
 }
 
-/// Warns when a server evicts keys, if the sink accumulates in keys that can be evicted.
-pub(super) struct EvictionWatcher {
-    operations: String,
-    state: Mutex<EvictionState>,
-}
-
-#[derive(Default)]
-struct EvictionState {
-    /// The server's number of evicted keys when it was last compared.
-    evicted: Option<u64>,
-    warned_at: Option<Instant>,
-}
-
-impl EvictionWatcher {
-    pub(super) fn new(operations: String) -> Self {
-        Self { operations, state: Mutex::default() }
-    }
-
-    pub(super) fn observe(&self, info: &ServerInfo) {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        if state.warned_at.is_some_and(|at| at.elapsed() < EVICTION_WARNING_EVERY) {
-            return;
-        }
-        let evicted = info.number("evicted_keys");
-        if let Some(before) = state.evicted.replace(evicted).filter(|before| *before < evicted) {
-            state.warned_at = Some(Instant::now());
-            tracing::warn!(
-                "Redis has evicted {} of its keys, which may include those of {}. Their records are not written \
-                 again. Raise maxmemory, or set maxmemory-policy to noeviction",
-                evicted - before,
-                self.operations
-            );
-        }
-    }
+/// Returns why a sink must stop if the server may have evicted keys in which its `operations` accumulate.
+pub(super) fn eviction_problem(info: &ServerInfo, operations: &str) -> Option<String> {
+    let (policy, evicted) = (info.volatile_policy()?, info.number("evicted_keys"));
+    (evicted > 0).then(|| {
+        format!(
+            "Redis has evicted {evicted} of its keys under maxmemory-policy {policy}, so the keys of \
+             {operations} may be incomplete. To rebuild them, see \
+             docs/guides/redis-servers.md#keys-with-an-expiry. To continue with them as they are, run \
+             CONFIG SET maxmemory-policy noeviction"
+        )
+    })
 }

@@ -83,6 +83,11 @@ impl ServerInfo {
         Ok(())
     }
 
+    /// Returns the eviction policy, if it evicts only keys that have an expiry.
+    pub(super) fn volatile_policy(&self) -> Option<&str> {
+        self.get("maxmemory_policy").filter(|policy| policy.starts_with("volatile-"))
+    }
+
     pub(super) fn has_append_only_file(&self) -> bool {
         self.number("aof_enabled") == 1
     }

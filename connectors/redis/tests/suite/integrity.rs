@@ -68,8 +68,10 @@ async fn a_torn_batch_that_is_loaded_later_is_refused_until_it_is_accepted() {
 
 #[tokio::test]
 async fn a_rewrite_before_the_first_write_removes_the_fragment() {
-    for nth in [0, 3] {
-        let fixture = fixture("+bgrewriteaof", "?rewrite_aof=true", "off ~* &* +@all");
+    for (nth, rules, parameters) in
+        [(0, "+bgrewriteaof", "?rewrite_aof=true"), (3, "+bgrewriteaof +config|get", "")]
+    {
+        let fixture = fixture(rules, parameters, "off ~* &* +@all");
         tear_and_write_again(&fixture, nth).await;
         assert_eq!(fixture.target.check().await.unwrap().problems, [""; 0]);
         assert!(fixture.read("INFO persistence").contains("aof_rewrites:0"));
@@ -81,6 +83,23 @@ async fn a_rewrite_before_the_first_write_removes_the_fragment() {
     let denied = fixture("", "?rewrite_aof=true", "off ~* &* +@all");
     assert!(denied.target.check().await.unwrap().problems[0].contains("+bgrewriteaof"));
     assert!(denied.rejection(&RECORDS).await.message.contains("BGREWRITEAOF"));
+}
+
+#[tokio::test]
+async fn the_file_is_not_rewritten_if_that_is_needless_forbidden_or_turned_off() {
+    for (load_truncated, rules, parameters) in [
+        ("no", "+config|get +bgrewriteaof", ""),
+        ("yes", "+config|get", ""),
+        ("yes", "+config|get +bgrewriteaof", "?rewrite_aof=false"),
+    ] {
+        let fixture = fixture(rules, parameters, "on nopass ~* &* +@all");
+        fixture.run(&format!("CONFIG SET aof-load-truncated {load_truncated}"));
+        let warnings = fixture.target.check().await.unwrap().warnings.concat();
+        assert_eq!(warnings.contains("aof-load-truncated is yes"), load_truncated == "yes", "{warnings}");
+
+        commit(&fixture, None, "1").await;
+        assert!(fixture.read("INFO persistence").contains("aof_rewrites:0"), "{rules}{parameters}");
+    }
 }
 
 #[tokio::test]

@@ -1,9 +1,10 @@
 //! A server whose memory is limited or full.
 
 use super::{RedisPipeline, wait_for_log};
+use crate::harness::TIMEOUT;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn counters_that_can_be_evicted_cause_warnings() {
+async fn counters_stop_once_the_server_has_evicted_a_key() {
     let mut pipeline =
         RedisPipeline::with_settings("redis_evicted", "", &[("maxmemory-policy", "volatile-lru")]).await;
     pipeline.operation = "key = 'views:${value.page}'\nexpire = '30 days'";
@@ -14,6 +15,28 @@ async fn counters_that_can_be_evicted_cause_warnings() {
     pipeline.wait_for_views("home", 10).await;
     pipeline.redis.execute(&["CONFIG", "SET", "maxmemory", "1"]);
     wait_for_log(&process, "Redis has evicted 1 of its keys").await;
+
+    // Neither free memory nor a new process ends the stop.
+    pipeline.redis.execute(&["CONFIG", "SET", "maxmemory", "0"]);
+    pipeline.produce("home", 0..1).await;
+    process.terminate();
+    process.wait_exit(TIMEOUT).await;
+    for command in ["check", "run --until-end"] {
+        pipeline.expect(command, false, &["maxmemory-policy noeviction"]).await;
+    }
+    assert_eq!(pipeline.views("home"), 0);
+
+    // Counters without an expiry cannot have been evicted.
+    let expiring = std::mem::replace(&mut pipeline.operation, "key = 'views:${value.page}'");
+    pipeline.expect("check", true, &[]).await;
+    pipeline.operation = expiring;
+
+    pipeline.redis.execute(&["CONFIG", "SET", "maxmemory-policy", "noeviction"]);
+    pipeline
+        .expect(&format!("reset views {} --to earliest --reason evicted", pipeline.topic), true, &[])
+        .await;
+    pipeline.expect("run --until-end", true, &[]).await;
+    assert_eq!(pipeline.views("home"), 11);
 }
 
 #[tokio::test(flavor = "multi_thread")]
