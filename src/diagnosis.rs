@@ -13,7 +13,9 @@ use std::time::Duration;
 use oncesink::internal::command_hints::{RECOVERING_OFFSETS, position_advice};
 use oncesink::internal::custom_sink::stray_commit;
 use oncesink::internal::kafka::{GroupMembers, PartitionBounds, TopicState};
-use oncesink::internal::store::halts::{HARMLESS_START, HaltKind, IF_RENAMED, NeededReset, SKIP_EXPIRED};
+use oncesink::internal::store::halts::{
+    HARMLESS_START, HaltKind, IF_RENAMED, NeededReset, SKIP_EXPIRED, WRITE_OVERTAKEN,
+};
 use oncesink::internal::store::pauses::{PauseScope, Pauses};
 use oncesink::internal::store::{StoredState, waits_at_record};
 use oncesink::store::operator_rules::{LockedRow, StatusRow};
@@ -418,6 +420,9 @@ fn needs_operator(
         }
         (Some(HaltKind::NeedsReset(needed)), _) => {
             diagnosis.set(PartitionState::Stopped, reason, Some(facts.reset(needed, row)));
+            if matches!(needed, NeededReset::Forward(_)) {
+                diagnosis.alternatives.push(facts.reset_topic(WRITE_OVERTAKEN, "stored"));
+            }
         }
         (Some(HaltKind::StrayCommit), _) => {
             let (purpose, options) = stray_commit::advice(reason.unwrap_or_default(), row.offset);

@@ -120,6 +120,9 @@ pub(crate) trait AnyConnector: Send + Sync {
     /// Returns whether it is certain that writing a topic from its beginning applies no record twice.
     async fn can_start_over(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError>;
 
+    /// Returns whether it is certain that every target of a topic is empty.
+    async fn is_known_empty(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError>;
+
     /// Returns what the sink would write for sample records of a topic, without writing anything.
     async fn preview(
         &self,
@@ -319,6 +322,17 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
 
         let (store, mut tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
         let answer = opened.can_start_over(&mut tx, topic).await;
+        store.rollback(tx).await;
+        answer
+    }
+
+    async fn is_known_empty(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError> {
+        if sink.target.lacks_connector() {
+            return Ok(false);
+        }
+
+        let (store, mut tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
+        let answer = opened.is_known_empty(&mut tx, topic).await;
         store.rollback(tx).await;
         answer
     }

@@ -1,5 +1,6 @@
 //! Stores as trait objects, for the commands that read or change offsets.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -8,12 +9,12 @@ use oncesink::inbox::{self, DedupeOptions, SeenIds};
 use oncesink::internal::id_paths::{self, StoredIdsAction};
 use oncesink::internal::kafka::Monitor;
 use oncesink::internal::store::controls::OperatorControls;
-use oncesink::internal::store::{ResetGuards, StoreCheckWithCause, StoredIdentity};
+use oncesink::internal::store::{ResetGuards, StoreCheckWithCause, StoredIdentity, record_overrides};
 use oncesink::letters::DeadLetterStore;
-use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{
     CommandError, OffsetMeaning, OffsetMove, ResetRequest, StatusRow, StoreCheckReport,
 };
+use oncesink::store::{Identity, TopicIdentity};
 use oncesink::tables::{self, Tables};
 use oncesink::{Failure, OperableStore, TopicPartition};
 
@@ -30,6 +31,12 @@ pub(crate) trait AnyStore: Send + Sync {
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError>;
     async fn recorded(&self, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure>;
     async fn group_identities(&self) -> Result<Vec<StoredIdentity>, Failure>;
+    /// Records that another program's offsets in the consumer group are to be ignored.
+    async fn override_offsets(
+        &self,
+        identity: &Identity,
+        offsets: &BTreeMap<TopicPartition, i64>,
+    ) -> Result<(), Failure>;
     fn letters(&self) -> Result<Box<dyn DeadLetterStore + '_>, CommandError>;
     fn controls(&self) -> Option<Box<dyn OperatorControls + '_>>;
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure>;
@@ -116,6 +123,14 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
 
     async fn group_identities(&self) -> Result<Vec<StoredIdentity>, Failure> {
         self.store.group_identities().await
+    }
+
+    async fn override_offsets(
+        &self,
+        identity: &Identity,
+        offsets: &BTreeMap<TopicPartition, i64>,
+    ) -> Result<(), Failure> {
+        record_overrides(&self.store, identity, offsets).await
     }
 
     fn controls(&self) -> Option<Box<dyn OperatorControls + '_>> {

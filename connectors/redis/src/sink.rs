@@ -114,6 +114,11 @@ impl Sink<EntryStore<Redis>> for RedisSink {
         Ok(false)
     }
 
+    /// Keys that are only set do not count, because a refill gives them their values again.
+    async fn is_known_empty(&self, tx: &mut EntryTx<Redis>, topic: &str) -> Result<bool, SinkError> {
+        Ok(!self.holds_rows(tx, topic).await?)
+    }
+
     fn can_duplicate(&self, topic: &str) -> bool {
         self.mappings(topic).iter().any(|mapping| mapping.command.accumulates())
     }

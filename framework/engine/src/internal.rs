@@ -57,6 +57,7 @@ pub mod http {
 }
 
 pub mod kafka {
+    pub use crate::clients::kafka::GroupProgress;
     pub use crate::clients::kafka::consumer::{ConsumerHandle, start, start_seated};
     pub use crate::clients::kafka::events::{
         AssignmentEpoch, ClaimNumber, ConsumerCommand, ConsumerEvent, FatalErrorKind, FetchStart,
@@ -113,6 +114,7 @@ pub mod store {
     pub use crate::model::store::operator_rules::{
         OffsetsTableProblem, StoreCheckWithCause, is_other_cluster, skipped_record, waits_at_record,
     };
+    pub use crate::model::store::overrides::record as record_overrides;
     pub use crate::model::store::reset_guards::{ResetGuard, ResetGuards};
     pub use crate::model::store::stored_identity::StoredIdentity;
     pub use crate::model::store::stored_sink_name::StoredSinkName;

@@ -142,6 +142,14 @@ async fn report_startup(
         report.checks.push(CheckFinding::new("group", &sink.name, Err(conflict)));
     }
 
+    if let Some(overtaken) = startup.overtaken.filter(|_| startup.stops.is_empty()) {
+        let message = format!("{overtaken}. The sink will write those records, which duplicates no row");
+        report.checks.push(CheckFinding::warning("start", &sink.name, message));
+    }
+    for stop in startup.stops {
+        report.checks.push(CheckFinding::new("start", &sink.name, Err(stop)));
+    }
+
     // This says where a sink begins if it takes over from another consumer group.
     if let Some(message) = startup.start {
         report.checks.push(CheckFinding::new("start", &sink.name, Ok(message)));

@@ -95,8 +95,7 @@ fn group(settings: &mut ConnectorSettings, draft: &mut ConfigDraft) {
         draft.sink.set("group", format!("oncesink-{}-{}", draft.name, moves.saturating_add(1)));
     }
     let start = draft.sink.set("start", format!("group:{group}"));
-    let mirror = draft.sink.set("mirror_offsets", true);
-    settings.take("name", format!("[sinks.{}], {start}, {mirror}", draft.name));
+    settings.take("name", format!("[sinks.{}], {start}", draft.name));
     settings.take(&key, start);
 }
 

@@ -139,7 +139,7 @@ fn auto_offset_reset_none_keeps_the_takeover_and_points_to_start_none() {
 fn settings_are_translated_and_secrets_are_not_printed() {
     let jaas = "consumer.override.sasl.jaas.config=a.ScramLoginModule required \\\r\n  username='app' password=\"hunter2\";";
     for (more, line) in [
-        ("", "[sinks.orders_sink]\nstart = \"group:connect-Orders Sink\"\nmirror_offsets = true"),
+        ("", "[sinks.orders_sink]\nstart = \"group:connect-Orders Sink\""),
         (
             "transforms=m,r\ntransforms.m.type=@MaskField$Value\ntransforms.m.fields=pin\n\
              transforms.m.replacement=it's :x\ntransforms.r.type=@ReplaceField$Value\n\

@@ -1,6 +1,7 @@
 //! `reset`: moves stored offsets, and assigns them to the current cluster, topic id and sink.
 
 mod copy;
+mod group_offsets;
 mod other_log;
 mod place;
 mod plan;

@@ -2,7 +2,7 @@
 //!
 //! A copy has records that are already written, and any other log gives the same offsets to other records.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::UNIX_EPOCH;
 
 use oncesink::config::SinkSection;
@@ -31,6 +31,7 @@ pub(super) struct StoredOffsets {
     /// Whether the store can list its offsets. Otherwise, the other fields are empty.
     pub(super) is_listed: bool,
     pub(super) rows: Vec<StatusRow>,
+    offsets: BTreeMap<TopicPartition, i64>,
     pub(super) identities: Vec<StoredIdentity>,
     /// The partitions whose offsets belong to another cluster than the configured one.
     foreign: BTreeSet<TopicPartition>,
@@ -49,11 +50,16 @@ impl StoredOffsets {
         let identities = store.group_identities().await.map_err(|failure| sink_error(sink, failure))?;
         let foreign = identities.iter().filter(|row| row.is_of_other_cluster(cluster_id));
         let foreign = foreign.map(|row| row.place.clone()).collect();
-        Ok(Self { is_listed: rows.is_some(), rows: rows.unwrap_or_default(), identities, foreign })
+        let offsets = rows.iter().flatten().map(|row| (row.place.clone(), row.offset)).collect();
+        Ok(Self { is_listed: rows.is_some(), rows: rows.unwrap_or_default(), offsets, identities, foreign })
     }
 
     pub(super) fn rows_of(&self, topic: &str) -> impl Iterator<Item = &StatusRow> {
         self.rows.iter().filter(move |row| *row.place.topic == *topic)
+    }
+
+    pub(super) fn offset(&self, place: &TopicPartition) -> Option<i64> {
+        self.offsets.get(place).copied()
     }
 
     pub(super) fn has_topic(&self, topic: &str) -> bool {

@@ -13,6 +13,7 @@ use oncesink::position::StartPolicy;
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{CommandError, ResetRequest};
 
+use super::group_offsets::{GroupOffsets, Overrides};
 use super::other_log::{StoredOffsets, warn_about_originals};
 use super::place::{PlannedReset, policy};
 use super::prompt::{DeletionPrompt, warn};
@@ -41,6 +42,8 @@ pub(super) struct ResetPlan<'c> {
     resets: Vec<PlannedReset>,
     /// With `--delete-rows`, the deletion for each of `resets`. It is empty otherwise.
     deletions: Vec<PlannedDeletion<'c>>,
+    /// The offsets of other programs that each of `resets` overrides.
+    overrides: Vec<Overrides>,
     /// With `--to stored`, the lines that describe the new names.
     renames: Vec<String>,
 }
@@ -65,6 +68,9 @@ impl<'c> ResetPlan<'c> {
             resets.push(PlannedReset::new(context, &monitor, sink, place, target).await?);
         }
 
+        let partitions = Vec::from_iter(resets.iter().flat_map(|planned| planned.partitions.clone()));
+        let in_group = GroupOffsets::read(&monitor, sink, &partitions).await;
+
         let mut plan = Self {
             context,
             arguments,
@@ -74,6 +80,7 @@ impl<'c> ResetPlan<'c> {
             target,
             resets,
             deletions: Vec::new(),
+            overrides: Vec::new(),
             renames: Vec::new(),
         };
         if arguments.delete_rows {
@@ -81,10 +88,15 @@ impl<'c> ResetPlan<'c> {
         } else if target == ResetPosition::Stored {
             plan.plan_renames(&stored)?;
         } else {
-            plan.check_moves(&monitor, &stored).await?;
+            plan.check_moves(&monitor, &stored, &in_group).await?;
         }
 
         plan.set_guards(&stored);
+
+        in_group.warn_if_unread();
+        let overrides =
+            |planned: &PlannedReset| in_group.overrides(&planned.partitions, &planned.to, &stored);
+        plan.overrides = plan.resets.iter().map(overrides).collect();
         Ok(plan)
     }
 
@@ -111,11 +123,19 @@ impl<'c> ResetPlan<'c> {
     }
 
     /// Refuses moves that would harm the existing rows, and warns about those that might.
-    async fn check_moves(&self, monitor: &Monitor, stored: &StoredOffsets) -> Result<(), CliError> {
+    async fn check_moves(
+        &self,
+        monitor: &Monitor,
+        stored: &StoredOffsets,
+        in_group: &GroupOffsets,
+    ) -> Result<(), CliError> {
         let Self { context, arguments, sink, target, .. } = *self;
 
         if !arguments.write_again {
             refuse_duplicates(context, sink, monitor, &self.resets, target, stored).await?;
+            for planned in &self.resets {
+                in_group.refuse_second_start(context, sink, planned, target, stored).await?;
+            }
         }
         if !arguments.reuse_offsets && sink.relay().is_none() {
             refuse_collisions(context, sink, &self.resets, stored).await?;
@@ -165,7 +185,13 @@ impl<'c> ResetPlan<'c> {
         let Self { context, arguments, sink, .. } = self;
         let mut report = ResetReport::new(sink, arguments);
 
-        for (nth, planned) in self.resets.iter().enumerate() {
+        for (nth, (planned, overrides)) in self.resets.iter().zip(&self.overrides).enumerate() {
+            if !arguments.dry_run && !arguments.delete_rows {
+                self.override_in_advance(planned, overrides)
+                    .await
+                    .map_err(|failed| report.with_progress(failed))?;
+            }
+
             let outcome = match self.deletions.get(nth) {
                 Some(deletion) => {
                     self.delete(planned, deletion, (!arguments.dry_run).then_some(prompt)).await
@@ -174,9 +200,13 @@ impl<'c> ResetPlan<'c> {
             };
             let outcome = store_result(sink, outcome).map_err(|failed| report.with_progress(failed))?;
             report.add_outcome(&planned.place.topic, &outcome, prompt);
+            report.add_lines(overrides.lines(sink));
             if arguments.dry_run {
                 continue;
             }
+
+            let overridden = overrides.record(sink, &*self.store, &self.cluster_id).await;
+            overridden.map_err(|failed| report.with_progress(failed))?;
 
             self.accept_keys(planned).await.map_err(|failed| report.with_progress(failed))?;
 
@@ -191,6 +221,27 @@ impl<'c> ResetPlan<'c> {
 
         report.add_lines(self.renames);
         Ok(report)
+    }
+
+    /// Overrides the offsets of other programs before a running sink claims the partitions again, unless the
+    /// store is going to refuse the reset.
+    async fn override_in_advance(
+        &self,
+        planned: &PlannedReset,
+        overrides: &Overrides,
+    ) -> Result<(), CliError> {
+        let overrides = overrides.without_skips();
+        if overrides.is_empty() {
+            return Ok(());
+        }
+
+        let to = self.request(planned).to;
+        let to = (self.target != ResetPosition::Stored).then_some(&to);
+        match planned.planned_moves(&*self.store, &self.sink.group, to, &planned.guards).await {
+            Ok(_) => overrides.record(self.sink, &*self.store, &self.cluster_id).await,
+            // The reset reports the cause.
+            Err(_) => Ok(()),
+        }
     }
 
     /// Records the current keys of a topic that starts over. A later change is then noticed as usual.

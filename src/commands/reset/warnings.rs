@@ -19,12 +19,12 @@ use crate::commands::shared::duplicates::is_for_earlier_topic;
 use crate::output::counted;
 use crate::registry::{AnyStore, Repetition};
 
-/// Warns if a reset gives a position to partitions whose offsets may have been lost. Nothing shows then
-/// whether custom code or an update has applied a record.
+/// Warns if a reset gives a position to partitions whose offsets may have been lost. If the consumer group
+/// has no offsets either, nothing shows whether custom code or an update has applied a record.
 pub(super) fn warn_about_lost_offsets(sink: &SinkSection, planned: &PlannedReset, stored: &StoredOffsets) {
     let may_repeat = match planned.repetition {
         Repetition::Harmless => false,
-        Repetition::Harmful => planned.infers_rows || sink.requires_offsets() || sink.mirror_offsets,
+        Repetition::Harmful => planned.infers_rows || sink.requires_offsets(),
         Repetition::Unknown => true,
     };
     if !may_repeat || !stored.is_listed {

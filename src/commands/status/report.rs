@@ -9,7 +9,7 @@ use oncesink::internal::store::StoredState;
 use serde::Serialize;
 
 use crate::commands::shared::cluster::StoredTopicStatus;
-use crate::commands::shared::{obstacles, relay};
+use crate::commands::shared::{cluster, obstacles, relay};
 use crate::commands::{CommandContext, operator_name};
 use crate::diagnosis::pauses::TopicOrSinkPause;
 use crate::diagnosis::{PartitionState, SuggestedCommand};
@@ -220,8 +220,15 @@ impl StatusReport {
         for lines in waiting.chunk_by_mut(|one, other| one.topic == other.topic) {
             let topic = &lines[0].topic;
 
-            // A target that cannot be read proves nothing, and is reported among the obstacles.
-            if connector.can_start_over(sink, topic, &operator_name()).await.unwrap_or(false) {
+            // After another run, `reset` accepts only empty targets. A target that cannot be read proves
+            // nothing, and is reported among the obstacles.
+            let partitions = lines.iter().map(|line| TopicPartition::new(topic.as_str(), line.partition));
+            let is_harmless = if may_have_run(context, sink, partitions.collect()).await {
+                connector.is_known_empty(sink, topic, &operator_name()).await
+            } else {
+                connector.can_start_over(sink, topic, &operator_name()).await
+            };
+            if is_harmless.unwrap_or(false) {
                 let advice = SuggestedCommand::harmless_start(&sink.name, topic);
                 lines.iter_mut().for_each(|line| line.advice = Some(advice.clone()));
             }
@@ -285,4 +292,11 @@ impl StatusReport {
             self.without_process.push(sink.name.clone());
         }
     }
+}
+
+/// Returns whether the sink's consumer group may have offsets that show an earlier read of these partitions.
+async fn may_have_run(context: &CommandContext, sink: &SinkSection, partitions: Vec<TopicPartition>) -> bool {
+    let Ok(monitor) = cluster::monitor(&context.config.kafka) else { return true };
+    let Ok(progress) = monitor.group_progress(&sink.group, &partitions).await else { return true };
+    !progress.foreign.is_empty() || (sink.mirror_offsets && !progress.mirrored.is_empty())
 }

@@ -269,8 +269,13 @@ async fn may_repair(
 ) -> Result<bool, CliError> {
     if report.is_repairable() {
         let connector = context.registry.connector(sink)?;
-        if let Err(failure) = connector.check_startup(&context.config.kafka, sink, &operator_name()).await {
-            report.refuse_repair(&failure.to_string());
+        let startup = connector.check_startup(&context.config.kafka, sink, &operator_name()).await;
+
+        // A repair would undo what another program has written beyond the stored offsets.
+        if let Some(reason) =
+            startup.map_or_else(|failure| Some(failure.to_string()), |passed| passed.overtaken)
+        {
+            report.refuse_repair(&reason);
         }
     }
     Ok(report.is_repairable())

@@ -25,7 +25,7 @@ on_all!(
     #[slow_on(postgres, sqlite)]
     the_mirror_protects_sums,
     #[slow_on(mysql, sqlite)]
-    an_unprotected_handler_starts_again_in_a_recreated_database,
+    a_handler_starts_again_in_a_recreated_database_only_without_the_mirror,
     #[slow_on(postgres, mysql)]
     deleted_offset_rows_get_no_command_that_repeats_records,
 );
@@ -176,9 +176,10 @@ async fn assert_mapping_is_protected<P: TestDatabase>(mapping: &str, protection:
     }
     assert_eq!(totals(&pipeline).await, WRITTEN);
 
-    let start_over = pipeline.cli("reset ledger @ --to earliest --dry-run").await;
-    assert!(start_over.err.contains(WARNING), "{}", start_over.err);
-    start_over.assert_success();
+    for position in ["earliest", "2020-01-01T00:00:00Z"] {
+        let start_over = pipeline.cli(&format!("reset ledger @ --to {position} --reason lost")).await;
+        start_over.assert_failure(1, "the mirrored offsets in Kafka show");
+    }
 
     recover(&pipeline, P::KIND).await;
     pipeline.cli("check").await.assert_success();
@@ -256,14 +257,18 @@ async fn the_mirror_protects_sums<P: TestDatabase>() {
     assert_mapping_is_protected::<P>(SUMS, Protection::Mirror).await;
 }
 
-async fn an_unprotected_handler_starts_again_in_a_recreated_database<P: BankDatabase>() {
+async fn a_handler_starts_again_in_a_recreated_database_only_without_the_mirror<P: BankDatabase>() {
     let pipeline = counting_pipeline::<P>().await;
-    for _ in 0..2 {
-        in_time(counter(&pipeline).run_to_end()).await.unwrap();
+    for mirrors in [true, false] {
+        let consumer =
+            if mirrors { counter(&pipeline) } else { counter(&pipeline).option("mirror_offsets", false) };
+        in_time(consumer.run_to_end()).await.unwrap();
         assert_eq!(totals(&pipeline).await, WRITTEN);
 
         drop_internal_tables(&pipeline.schema).await;
         pipeline.schema.execute("UPDATE totals SET n = 0").await;
+        let refusal = in_time(counter(&pipeline).run_to_end()).await.unwrap_err().to_string();
+        assert!(refusal.contains("mirror_offsets = false"), "{refusal}");
     }
 }
 
@@ -290,6 +295,8 @@ async fn deleted_offset_rows_get_no_command_that_repeats_records<P: TestDatabase
         assert_names_no_repeating_command(&text);
     }
 
+    pipeline.cli("reset ledger @ --to earliest --dry-run").await.assert_failure(1, "add --write-again");
+    pipeline.sink_lines += "\nmirror_offsets = false";
     let start_over = pipeline.cli("reset ledger @ --to earliest --dry-run").await;
     assert!(start_over.err.contains(WARNING), "{}", start_over.err);
 

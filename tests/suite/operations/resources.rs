@@ -94,11 +94,13 @@ async fn sinks_share_memory_and_one_monitoring_client_and_can_open_enough_files(
         assert_eq!(largest_batch <= 105, number < SINKS, "sink {number}: {largest_batch} rows");
     }
 
-    // These are the consumers and one monitor. A lookup of the lag can add a client for a moment.
+    // Each sink has a consumer and a reader of its group's offsets, and all share one monitor. A lookup of
+    // the lag can add a client for a moment.
     let clients = async || {
         let threads = fs::read_dir(format!("/proc/{}/task", process.pid())).unwrap().flatten();
         let names = threads.filter_map(|thread| fs::read_to_string(thread.path().join("comm")).ok());
         names.filter(|name| name.trim() == "rdk:main").count()
     };
-    oncesink_test_support::eventually_within(TIMEOUT, clients, |clients| *clients == SINKS + 2).await;
+    oncesink_test_support::eventually_within(TIMEOUT, clients, |clients| *clients == 2 * (SINKS + 1) + 1)
+        .await;
 }

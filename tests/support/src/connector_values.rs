@@ -213,7 +213,6 @@ impl Recording {
         let adapt = |line: &str| match line.split(' ').next() {
             Some("url") => format!("url = {url:?}\n"),
             Some("start") => format!("group = {:?}\n", unique("imported")),
-            Some("mirror_offsets") => String::new(),
             // `check` asks for this change.
             Some("zone") if self.kind == "mysql" => format!("zone = {MYSQL_ZONE:?}\n"),
             _ => format!("{line}\n"),

@@ -98,6 +98,7 @@ pub(super) fn read(
         own_deletes: RelayDeleteCounter::default(),
     };
     sink.relay = Some(Box::new(RelaySection { outbox, topic: topic?, batch, on_bad_event }));
+    sink.mirror_offsets = false;
     // Lingering would not help, because the publisher waits for each ledger record before it writes the next.
     sink.batch.linger = Duration::ZERO;
     sink.options.batch_interval = Duration::ZERO;

@@ -195,6 +195,7 @@ fn defaults(mut reference: Dict, config: &Config) -> Dict {
         let mut keys = example.clone();
         keys.retain(|key, _| !["topics", "table", "tables"].contains(&key.as_str()));
         keys.insert("group".to_owned(), sink.group.as_str().into());
+        keys.insert("mirror_offsets".to_owned(), sink.mirror_offsets.into());
         if let Some(dedupe) = &sink.dedupe {
             keys.insert("dedupe_for".to_owned(), show_duration(dedupe.window).into());
         }

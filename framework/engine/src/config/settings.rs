@@ -51,6 +51,7 @@ pub(crate) struct SinkConfig {
     pub(crate) bad_records_max: Option<BadRecordsMax>,
     pub(crate) dedupe: Option<DedupeOptions>,
     pub(crate) start_group: Option<String>,
+    /// It has no effect on a sink that keeps its offsets in Kafka.
     pub(crate) mirror_offsets: bool,
     pub(crate) schemas: Schemas,
     pub(crate) dead_letter_ranges: Option<Arc<dyn DeadLetterRangeSource>>,
@@ -113,7 +114,7 @@ impl From<SinkSettings> for SinkConfig {
             bad_records_max: Some(defaults::BAD_RECORDS_MAX),
             dedupe: None,
             start_group: None,
-            mirror_offsets: false,
+            mirror_offsets: true,
             schemas: Schemas::default(),
             dead_letter_ranges: None,
         }

@@ -197,7 +197,7 @@ pub(crate) fn read(
     let StartOption { policy: start, group: start_group, requires_offsets } =
         section.optional("start", start).unwrap_or_default();
     let mirror_at = section.location_of("mirror_offsets");
-    let mirror_offsets = section.optional("mirror_offsets", section::boolean).unwrap_or_default();
+    let mirror_offsets = section.optional("mirror_offsets", section::boolean);
     let writers_at = section.location_of("writers");
     let writers = section.optional("writers", limits::writers);
     let connections_at = section.location_of("connections");
@@ -260,6 +260,7 @@ pub(crate) fn read(
         problems.add(&start_at, format!("{path}.start: {NONE_NEEDS_NAMES}"));
     }
     let group = group.unwrap_or_else(|| format!("oncesink-{name}"));
+    let mirror_offsets = mirror_offsets.unwrap_or(!to_kafka);
     if let Some((key, why)) = handover_conflict(start_group.as_deref(), mirror_offsets, &group, to_kafka) {
         problems.add(if key == "start" { &start_at } else { &mirror_at }, format!("{path}.{key}: {why}"));
     }

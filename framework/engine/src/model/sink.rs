@@ -8,7 +8,7 @@
 //! | Prepare a write | `open_more`, `encode` |
 //! | Notice a new primary key | `table_keys`, `check_keys` |
 //! | Choose the kind of transaction | `statements`, `may_commit`, `isolation` |
-//! | Avoid duplicates at a first start | `holds_rows`, `can_start_over` |
+//! | Avoid duplicates at a first start | `holds_rows`, `can_start_over`, `is_known_empty` |
 //! | Describe the target to operators | `target_tables`, `origin`, `table_warnings` |
 //! | Show the rows that a record would become | `preview`, `previews`, `sums` |
 //! | Compare the fields of records with the configuration | `outlook`, `account` |
@@ -220,6 +220,25 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     async fn can_start_over(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
         let _ = (tx, topic);
         Ok(false)
+    }
+
+    /// Returns whether it is certain that no target of a topic has data that its records could have written.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`holds_rows`](Sink::holds_rows).
+    #[doc(hidden)]
+    async fn is_known_empty(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
+        let _ = (tx, topic);
+        Ok(false)
+    }
+
+    /// Returns whether a record of the topic that is written twice fires a trigger that is not known to be
+    /// harmless.
+    #[doc(hidden)]
+    fn fires_triggers_again(&self, topic: &str) -> bool {
+        let _ = topic;
+        false
     }
 
     /// Returns the keys by which a topic's records find their rows. A table that is written without a key is

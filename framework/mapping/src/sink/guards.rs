@@ -70,6 +70,21 @@ impl<D: Database, C> TableSink<D, C> {
         Ok(true)
     }
 
+    /// Returns whether each table of a topic is provably empty, or does not exist yet.
+    pub(super) async fn is_known_empty(&self, tx: &mut D::Tx, topic: &str) -> Result<bool, SinkError> {
+        for mapping in self.mappings.all_of(topic).unwrap_or_default() {
+            // The tables of a custom statement are not known.
+            if mapping.is_statement() {
+                return Ok(false);
+            }
+
+            if mapping.absent.is_none() && D::holds_rows(tx, &mapping.table).await? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     /// Returns whether any consumer group has written this topic into this table.
     async fn was_written_from(tx: &mut D::Tx, topic: &str, table: &D::Table) -> Result<bool, SinkError> {
         let offset_rows = D::feeds(tx).await?;

@@ -28,6 +28,7 @@ pub(super) use self::logs::offsets_since;
 use self::logs::{Cluster, TopicLog};
 use self::positions::Positions;
 use self::topics::{Pairing, TopicPair};
+use super::group_offsets::GroupOffsets;
 use super::other_log::{self, StoredOffsets, refusal};
 use super::place::leader_epochs;
 use crate::arguments::ResetArgs;
@@ -91,12 +92,22 @@ pub(super) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
     }
     let is_proven = plans.iter().all(|(positions, ..)| positions.is_proven);
 
+    let places = Vec::from_iter(pairs.iter().flat_map(|pair| partitions(&pair.copy.name, pair.partitions)));
+    let in_group = GroupOffsets::read(&cluster.monitor, sink, &places).await;
+    in_group.warn_if_unread();
+
     let mut lines = Vec::new();
     let mut rows = Vec::new();
     let mut warnings = Vec::new();
     for (pair, (positions, moves, epochs)) in pairs.iter().zip(plans) {
         let original = &*pair.original.topic;
+        let places = partitions(&pair.copy.name, pair.partitions);
+        let overrides = in_group.overrides(&places, &positions.offsets, &stored);
         if !reset.dry_run {
+            // No process reads the copy before the move, so this cannot take effect without it.
+            let overridden = overrides.record(sink, &*store, &cluster.id).await;
+            overridden.map_err(|failed| with_completed_steps(&lines, failed))?;
+
             let explanation = reset.reason.as_deref().unwrap_or_default();
             let summary = method.summary(positions.is_proven);
             let reason = format!("{explanation} (positions in a copy of {original}, {summary})");
@@ -114,6 +125,7 @@ pub(super) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
                 if *original == *pair.copy.name { String::new() } else { format!(" (was {original})") };
             lines.push(with_sink(&sink.name, &pair.copy.name, &format!("{}{renamed}", moved_line(moved))));
         }
+        lines.extend(overrides.lines(sink));
         if !reset.dry_run {
             let paused = crate::commands::shared::pauses::still_paused(context, sink, &moves).await;
             lines.extend(paused.map_err(|failed| with_completed_steps(&lines, failed))?);

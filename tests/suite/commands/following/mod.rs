@@ -84,6 +84,7 @@ cases! {
         created_table_that_was_only_renamed on Postgres,
         dead_letter_of_another_event_with_the_same_id on Postgres,
         offset_that_a_console_consumer_has_advanced on Postgres,
+        offset_that_a_console_consumer_has_committed_before_the_first_start on Postgres,
         init_that_cannot_create_an_existing_table on Postgres,
         init_with_times_as_numbers on Mysql,
         init_with_times_in_another_format on Postgres,

@@ -72,7 +72,6 @@ async fn the_lag_before_the_first_run_follows_the_start_option() {
     let mut pipeline = TestPipeline::new("status_start", 1).await;
     pipeline.produce(4).await;
     // This run commits offset 4 to its group in Kafka.
-    pipeline.sink_lines = "mirror_offsets = true".to_owned();
     pipeline.run_until_end().await;
     pipeline.schema.execute("DELETE FROM kafka_offsets; DELETE FROM oncesink_topics").await;
     pipeline.produce(3).await;

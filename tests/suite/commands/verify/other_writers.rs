@@ -134,7 +134,7 @@ async fn a_jump_leaves_the_rows_of_its_records_unverified() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_repair_refuses_after_another_program_has_continued_from_the_mirror() {
-    let pipeline = pipeline::<Sqlite>(1, KEYED, &format!("mirror_offsets = true\n{UPSERT}")).await;
+    let pipeline = pipeline::<Sqlite>(1, KEYED, UPSERT).await;
     load(&pipeline, [numbered(0, 1, 1)]).await;
     pipeline.kafka.produce(&pipeline.topic, [numbered(0, 2, 2)]).await;
     pipeline.schema.execute("UPDATE t SET n = 2").await;

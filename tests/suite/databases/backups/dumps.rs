@@ -150,7 +150,7 @@ async fn a_dump_from_before_the_internal_tables_is_restored_exactly<P: DumpedDat
     let folder = tempfile::tempdir().unwrap();
     dump(&pipeline, folder.path());
 
-    pipeline.sink_lines = "start = 'none'\nmirror_offsets = true\n\
+    pipeline.sink_lines = "start = 'none'\n\
                            table = { sql = 'UPDATE totals SET n = n + 1 WHERE id = :partition_id', \
                            unknown_fields = 'ignore' }"
         .to_owned();
@@ -175,7 +175,8 @@ async fn a_dump_from_before_the_internal_tables_is_restored_exactly<P: DumpedDat
     );
     pipeline.cli("run --until-end").await.assert_failure(3, &refusal);
 
-    pipeline.cli(&first_position).await.assert_success();
+    pipeline.cli(&first_position).await.assert_failure(1, "add --write-again");
+    pipeline.cli(&format!("{first_position} --write-again")).await.assert_success();
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.number("SELECT n FROM totals").await, 50);
 }
@@ -183,7 +184,6 @@ async fn a_dump_from_before_the_internal_tables_is_restored_exactly<P: DumpedDat
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dump_without_the_internal_tables_is_recovered_as_a_loss() {
     let mut pipeline = deployment(Schema::empty().await, "partial").await;
-    pipeline.sink_lines = "mirror_offsets = true".to_owned();
     assert_continues_exactly(&mut pipeline).await;
 
     let folder = tempfile::tempdir().unwrap();

@@ -28,7 +28,8 @@ struct RedisPipeline {
     url: String,
     topics: Vec<String>,
     group: String,
-    /// The options of the `incrby` operation.
+    /// The command of the first operation, and its other options.
+    verb: &'static str,
     operation: &'static str,
 }
 
@@ -41,16 +42,26 @@ impl RedisPipeline {
         let kafka = Servers::shared().await.kafka();
         let (redis, topic) = (RedisServer::start_with(settings), kafka.topic(stem, 2).await);
         let (url, topics, group) = (redis.url(), vec![topic.clone()], topic.clone());
-        Self { kafka, redis, topic, sink_lines, url, topics, group, operation: "key = 'views:${value.page}'" }
+        Self {
+            kafka,
+            redis,
+            topic,
+            sink_lines,
+            url,
+            topics,
+            group,
+            verb: "incrby",
+            operation: "key = 'views:${value.page}'",
+        }
     }
 
     fn command(&self, line: &str) -> Launch {
-        let (brokers, Self { url, topics, group, sink_lines, operation, .. }) =
+        let (brokers, Self { url, topics, group, sink_lines, verb, operation, .. }) =
             (self.kafka.bootstrap(), self);
         let config = format!(
             "kafka.brokers = '{brokers}'\nhttp.listen = '127.0.0.1:0'\n[sinks.views]\ntopics = {topics:?}\n\
              group = '{group}'\ntarget = {{ kind = 'redis', url = '{url}' }}\n{sink_lines}\n\
-             [[sinks.views.operations]]\ncommand = 'incrby'\n{operation}\n"
+             [[sinks.views.operations]]\ncommand = '{verb}'\n{operation}\n"
         );
         let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &config);
         launch.env("RUST_LOG", "info").file("records.jsonl", "{\"value\":{}}\n").args(line.split(' '))

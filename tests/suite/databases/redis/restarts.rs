@@ -9,7 +9,7 @@ const NO_PERSISTENCE: &[(&str, &str)] = &[("appendonly", "no")];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_running_sink_rebuilds_an_emptied_server() {
-    let lines = "dedupe = 'value.id'\nmirror_offsets = true";
+    let lines = "dedupe = 'value.id'";
     let pipeline = RedisPipeline::with_settings("redis_emptied", lines, NO_PERSISTENCE).await;
     pipeline.produce("home", 0..100).await;
     let process = pipeline.command("run").start();
@@ -26,6 +26,63 @@ async fn a_running_sink_rebuilds_an_emptied_server() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_new_process_rebuilds_totals_only_if_they_will_be_complete() {
+    let mut pipeline = RedisPipeline::with_settings("redis_incomplete", "", NO_PERSISTENCE).await;
+    pipeline.produce("home", 0..10).await;
+    for _ in 0..2 {
+        pipeline.expect("run --until-end", true, &[]).await;
+        assert_eq!(pipeline.views("home"), 10);
+        pipeline.redis.execute(&["FLUSHDB"]);
+    }
+
+    pipeline.sink_lines = "start = '2020-01-01T00:00:00Z'";
+    pipeline.expect("check", false, &["because start is not"]).await;
+
+    pipeline.sink_lines = "";
+    pipeline.kafka.delete_records(&pipeline.topic, 1, 3).await;
+    for command in ["check", "run --until-end"] {
+        pipeline.expect(command, false, &["Kafka has deleted the oldest records", "set on_expired"]).await;
+    }
+    pipeline.expect(&format!("reset views {} --to earliest --dry-run", pipeline.topic), true, &[]).await;
+
+    pipeline.sink_lines = "on_expired = 'earliest'";
+    pipeline.expect("run --until-end", true, &["Starting over from earliest"]).await;
+    assert_eq!(pipeline.views("home"), 7);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_running_sink_notices_incomplete_totals_without_the_mirror() {
+    for (lines, expected) in [
+        ("mirror_offsets = false", "cannot be rebuilt"),
+        ("mirror_offsets = false\non_expired = 'latest'", "Starting over from latest"),
+    ] {
+        let pipeline = RedisPipeline::with_settings("redis_expired", lines, NO_PERSISTENCE).await;
+        pipeline.produce("home", 0..10).await;
+        let process = pipeline.command("run").start();
+        pipeline.wait_for_views("home", 10).await;
+
+        pipeline.kafka.delete_records(&pipeline.topic, 0, 3).await;
+        pipeline.redis.execute(&["FLUSHDB"]);
+        wait_for_log(&process, expected).await;
+        assert_eq!(pipeline.views("home"), 0);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keys_that_are_only_set_are_refilled_and_do_not_count_as_filled() {
+    let mut pipeline = RedisPipeline::with_settings("redis_cache", "", NO_PERSISTENCE).await;
+    (pipeline.verb, pipeline.operation) = ("set", "key = 'views:${value.id}'\nvalue = 'value.id'");
+    pipeline.produce("home", 0..10).await;
+    pipeline.expect("run --until-end", true, &[]).await;
+
+    pipeline.kafka.delete_records(&pipeline.topic, 1, 3).await;
+    pipeline.redis.execute(&["FLUSHDB"]);
+    pipeline.redis.execute(&["SET", "views:2", "2"]);
+    pipeline.expect("run --until-end", true, &[]).await;
+    assert_eq!([pipeline.views("1"), pipeline.views("9")], [0, 9]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_sink_that_starts_over_waits_for_an_unreadable_secret() {
     let pipeline = RedisPipeline::new("redis_secret", "").await;
     pipeline.produce("home", 0..10).await;
@@ -36,7 +93,7 @@ async fn a_sink_that_starts_over_waits_for_an_unreadable_secret() {
     let secret = process.folder().join("secret");
     std::fs::remove_file(&secret).unwrap();
     pipeline.redis.execute(&["FLUSHDB"]);
-    let is_retry = |text: &str| text.contains("client.id") && text.contains("trying again");
+    let is_retry = |text: &str| text.contains("client.id") && text.contains("waiting for Kafka");
     process.wait_for_line(move |line| is_retry(&line.text), TIMEOUT).await;
 
     std::fs::write(&secret, "views").unwrap();

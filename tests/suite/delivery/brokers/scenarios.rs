@@ -95,7 +95,6 @@ async fn status(mut pipeline: TestPipeline, run: &Run) {
 /// A sink continues from stored offsets, mirrors them, and keeps running until after the loss.
 async fn restart(mut pipeline: TestPipeline, run: &Run, kafka_lines: &str) {
     pipeline.kafka_lines = kafka_lines.to_owned();
-    pipeline.sink_lines = "mirror_offsets = true".to_owned();
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
 
@@ -142,13 +141,13 @@ async fn old_group_has_member(mut pipeline: TestPipeline, run: &Run) {
 }
 
 async fn connect_in_own_group(mut pipeline: TestPipeline, run: &Run) {
-    pipeline.sink_lines = "mirror_offsets = true".to_owned();
+    pipeline.run_until_end().await;
     pipeline.produce(10).await;
     let _member = join_as_connect(&pipeline, &pipeline.topic, "classic").await;
 
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| pipeline.command(RUN), 3, "Kafka Connect").await;
-    assert_eq!(pipeline.schema.count("kafka_offsets").await, 0);
+    assert_eq!(pipeline.count().await, 0);
 }
 
 /// The start is refused, because the sink would skip every record.

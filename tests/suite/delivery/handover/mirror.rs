@@ -2,22 +2,17 @@
 
 use std::time::Duration;
 
+use oncesink::kafka::MockCluster;
 use oncesink_test_support::{eventually, eventually_within};
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
 use rdkafka::{Offset, TopicPartitionList};
 
 use super::{RUN_UNTIL_END, assert_exit, command_with_config, join_as_connect, write_as_other_program};
-use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
-
-on_all!(
-    #[slow_on(mysql, sqlite)]
-    foreign_commits_are_detected_after_mirroring_is_disabled
-);
+use crate::harness::{TIMEOUT, TestPipeline, row};
 
 /// Creates a pipeline that mirrors its offsets, with ten records in each partition.
 async fn mirroring_pipeline(partitions: i32) -> TestPipeline {
     let mut pipeline = TestPipeline::new("mirror", partitions).await;
-    pipeline.sink_lines = "mirror_offsets = true".to_owned();
     pipeline.produce(10).await;
     pipeline
 }
@@ -71,38 +66,44 @@ async fn stored_offsets_are_refused_after_migrating_back_to_connect() {
 
     drop(member);
     write_as_other_program(&pipeline, &pipeline.topic, 0, 10..15).await;
-    assert_exit(pipeline.command(RUN_UNTIL_END), 3, &["/0 at 15 (stored: 10)", "set group to a new name"])
-        .await;
+    assert_exit(pipeline.command(&["check"]), 3, &["/0 at 15 (stored: 10)"]).await;
     assert_exit(command_with_config(&successor_config(&pipeline), RUN_UNTIL_END), 0, &[]).await;
     pipeline.assert_exactly_once().await;
 }
 
-async fn foreign_commits_are_detected_after_mirroring_is_disabled<P: TestDatabase>() {
-    let mut pipeline = TestPipeline::<P>::create("unmirrored", 1).await;
-    pipeline.produce(10).await;
-    pipeline.sink_lines = "mirror_offsets = true".to_owned();
-    pipeline.run_until_end().await;
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_running_sink_ends_when_connect_gets_a_partition() {
+    let pipeline = mirroring_pipeline(2).await;
+    let process = pipeline.run();
+    wait_for_mirrored_offsets(&pipeline, vec![10, 10]).await;
 
-    pipeline.sink_lines.clear();
-    pipeline.produce(5).await;
-    pipeline.run_until_end().await;
-    let (code, lines) = pipeline.command(&["check"]).run(TIMEOUT).await;
-    assert!(code == 0 && !lines.iter().any(|line| line.text.contains("Kafka lacks")), "{lines:?}");
+    let mut config = pipeline.kafka.client_config();
+    config.set("group.id", &pipeline.topic).set("client.id", "connector-consumer-old-0");
+    config.set("partition.assignment.strategy", "cooperative-sticky").set("enable.auto.commit", "false");
+    let connect: BaseConsumer = config.create().unwrap();
+    connect.subscribe(&[&pipeline.topic]).unwrap();
 
-    pipeline.produce(5).await;
-    write_as_other_program(&pipeline, &pipeline.topic, 0, 15..20).await;
-    let refusal = ["was advanced by another program", "/0 at 20 (stored: 15)"];
-    assert_exit(pipeline.command(&["check"]), 3, &refusal).await;
-    assert_exit(pipeline.command(RUN_UNTIL_END), 3, &refusal).await;
+    let has_noticed = async || {
+        connect.poll(Duration::ZERO);
+        process.text().contains("has Kafka Connect as a member").then_some(())
+    };
+    eventually(TIMEOUT, has_noticed).await;
+    assert_ne!(process.wait_exit(TIMEOUT).await, 0);
+}
 
-    // Earlier releases did not record in `oncesink_topics` that the group was mirrored. Even a refused start
-    // records it.
-    pipeline.schema.execute("DELETE FROM oncesink_topics WHERE partition_count = 0").await;
-    for lines in ["mirror_offsets = true", ""] {
-        pipeline.sink_lines = lines.to_owned();
-        assert_exit(pipeline.command(RUN_UNTIL_END), 3, &refusal).await;
-    }
-    assert_eq!(pipeline.schema.count(&format!("\"{}\"", pipeline.topic)).await, 20);
+#[tokio::test(flavor = "multi_thread")]
+async fn neither_an_unknown_group_nor_failed_commits_keep_the_sink_from_writing() {
+    let mut pipeline = TestPipeline::new("mirror_refused", 1).await;
+    let cluster = MockCluster::start().unwrap();
+    cluster.create_topic(&pipeline.topic, 1).unwrap();
+    cluster.produce(&pipeline.topic, 0, None, Some(row(0, 0).as_bytes())).unwrap();
+    cluster.flush().unwrap();
+
+    cluster.fail_group_offsets(200).unwrap();
+    pipeline.brokers = cluster.brokers().to_owned();
+    assert_exit(pipeline.command(RUN_UNTIL_END), 0, &["the last offsets were not mirrored"]).await;
+    assert_eq!(pipeline.count().await, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -189,13 +190,14 @@ async fn replaced_owner_does_not_rewind_mirrored_offsets() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn stopped_partition_is_mirrored_unless_offset_is_beyond_log() {
-    let pipeline = mirroring_pipeline(2).await;
-    assert_exit(command_with_config(&pipeline.config().replace("= true", "= false"), RUN_UNTIL_END), 0, &[])
-        .await;
+    let mut pipeline = mirroring_pipeline(2).await;
+    pipeline.sink_lines = "mirror_offsets = false".to_owned();
+    pipeline.run_until_end().await;
+    pipeline.sink_lines.clear();
     assert_eq!(
         mirrored_offsets(&pipeline).await,
         Some(vec![0, 0]),
-        "no offset must be mirrored without the option"
+        "no offset must be mirrored if the option is off"
     );
 
     // Partition 0 stops at a bad record, and partition 1 stops because its offset is beyond the log.

@@ -5,6 +5,7 @@ mod import;
 mod import_logins;
 mod lost_offsets;
 mod mirror;
+mod other_programs;
 mod start;
 mod values;
 

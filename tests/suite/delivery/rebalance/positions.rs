@@ -72,7 +72,10 @@ async fn reassigned_partition_ignores_the_offset_committed_in_kafka() {
             .kafka
             .commit_offsets(&pipeline.topic, &pipeline.topic, &[(0, committed), (1, committed)])
             .await;
+        pipeline.cli("reset ledger @ --to stored --reason tool").await.assert_success();
 
+        // Without the mirror, the offsets in Kafka stay as they are.
+        pipeline.sink_lines += "\nmirror_offsets = false";
         pipeline.produce(100).await;
         let first = pipeline.run();
         pipeline.wait_for_all_rows().await;

@@ -107,6 +107,10 @@ async fn after_a_loss_a_custom_sink_prints_no_reset_and_a_reset_warns() {
         assert!(text.contains("#recovering-lost-offsets") && !text.contains(" reset "), "{command}: {text}");
     }
 
+    operate(&fixture, "reset @ --to earliest --reason lost").await.assert_failure(1, "add --write-again");
+
+    // Without mirrored offsets, nothing proves the loss.
+    fixture.pipeline.sink_lines += "\nmirror_offsets = false";
     let reset = operate(&fixture, "reset @ --to earliest --reason lost").await;
     assert!(reset.err.contains("up to 10 records") && reset.err.contains("starts at once"), "{}", reset.err);
     reset.assert_success();

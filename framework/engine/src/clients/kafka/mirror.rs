@@ -1,5 +1,5 @@
-//! Commits the stored offsets to the Kafka consumer group too, for monitoring tools and for a consumer that
-//! takes over from us.
+//! Commits the stored offsets to the Kafka consumer group too: for monitoring tools, for a consumer that
+//! takes over from us, and as evidence that the sink has run.
 //!
 //! Invariants: only offsets that the store has confirmed are committed. They are committed only for
 //! partitions assigned to this member, because brokers accept an offset for any partition from any member.
@@ -13,6 +13,7 @@ use rdkafka::error::KafkaResult;
 use rdkafka::{Offset, TopicPartitionList};
 
 use super::monitor::locked;
+use super::producer::GroupOffset;
 use crate::model::record::TopicPartition;
 
 /// The metadata of a mirrored offset, which distinguishes it from an offset that another program committed.
@@ -32,6 +33,27 @@ const AGAIN_AFTER: Duration = Duration::from_secs(30);
 const FAILURES_MAX: u32 = 10;
 
 type OffsetMap = BTreeMap<TopicPartition, i64>;
+
+/// The offsets in a sink's own consumer group, divided by who has committed them.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct GroupProgress {
+    /// The copies of the sink's stored offsets.
+    pub mirrored: BTreeMap<TopicPartition, i64>,
+    /// The offsets that another program has committed.
+    pub foreign: BTreeMap<TopicPartition, i64>,
+}
+
+impl FromIterator<GroupOffset> for GroupProgress {
+    fn from_iter<I: IntoIterator<Item = GroupOffset>>(committed: I) -> Self {
+        let mut progress = Self::default();
+        for GroupOffset { place, offset, metadata } in committed {
+            let offsets = if metadata == MIRRORED { &mut progress.mirrored } else { &mut progress.foreign };
+            offsets.insert(place, offset);
+        }
+        progress
+    }
+}
 
 /// The offsets that the supervisor wants mirrored. It shares them with the consumer thread.
 #[derive(Clone, Debug, Default)]

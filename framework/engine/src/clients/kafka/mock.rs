@@ -127,6 +127,23 @@ impl MockCluster {
         })
     }
 
+    /// Answers the next requests for a group's offsets with `GroupIdNotFound`, and refuses the next commits.
+    ///
+    /// # Errors
+    ///
+    /// Fails if librdkafka rejects the change.
+    #[doc(hidden)]
+    pub fn fail_group_offsets(&self, requests: usize) -> Result<(), ClientError> {
+        self.with(|cluster| {
+            let unknown = RDKafkaRespErr::RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND;
+            cluster.request_errors(RDKafkaApiKey::OffsetFetch, &vec![unknown; requests]);
+
+            let denied = RDKafkaRespErr::RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED;
+            cluster.request_errors(RDKafkaApiKey::OffsetCommit, &vec![denied; requests]);
+            Ok(())
+        })
+    }
+
     /// Sets the supported versions of the metadata request. A connection keeps its initial version, and the
     /// cluster closes it if that version is not supported. The two ranges therefore do not overlap.
     /// Restarting the brokers would also work, but librdkafka aborts this process if another one takes the

@@ -28,6 +28,7 @@ mod context;
 mod membership;
 mod mirror;
 pub(crate) use consumer::start_with_membership_and_mirror;
+pub use mirror::GroupProgress;
 pub(crate) use mirror::{MIRRORED, MirroredOffsets, TAKEN};
 mod close;
 mod fetch_size;

@@ -29,6 +29,9 @@ pub const IF_RENAMED: &str =
 /// The purpose and the cost of `reset --to earliest` for an expired offset, which cannot repeat a record.
 /// It is not stored.
 pub const SKIP_EXPIRED: &str = "To continue at the oldest record, which gives up the deleted ones";
+/// The purpose and the cost of `reset --to stored` for the records that another program has read.
+pub const WRITE_OVERTAKEN: &str =
+    "To write those records in all partitions of the topic, which repeats any that the target has";
 /// The purpose and the cost of a first `reset --to earliest` for a target in which a repeated record adds
 /// no row.
 pub const HARMLESS_START: &str = "To write every record that Kafka has, which duplicates no row of this target, \

@@ -72,6 +72,7 @@ pub(crate) mod membership;
 pub mod operator_rules;
 #[doc(hidden)]
 pub(crate) mod other_groups;
+pub(crate) mod overrides;
 pub(crate) mod pauses;
 pub(crate) mod reset_guards;
 

@@ -39,11 +39,9 @@ use crate::model::settings::OnExpired;
 use crate::model::store::{Claim, Claimed, Identity, Refusal, Store, TopicIdentity, Wanted};
 use crate::model::topics::Topics;
 use crate::runtime::metrics::emit;
-use crate::runtime::supervisor::handover::MirroredGroup;
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::lost_offsets::{HeldTopics, LostOffsetsGuard};
-use crate::runtime::supervisor::preflight::EmptyTargetCheck;
 use crate::runtime::supervisor::stalls::{REFUSED, StallCause, StallScope};
+use crate::runtime::supervisor::start_decision::{StartGuard, TopicStarts};
 use crate::runtime::supervisor::starts;
 use crate::runtime::supervisor::state::{ClaimFinding, OffsetFault, PartitionHalt};
 use crate::runtime::supervisor::subscription::Subscription;
@@ -109,7 +107,7 @@ impl TopicSet {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(Arc::clone(topic))
     }
 
-    fn contains(&self, topic: &Arc<str>) -> bool {
+    pub(super) fn contains(&self, topic: &Arc<str>) -> bool {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).contains(topic)
     }
 }
@@ -134,15 +132,11 @@ pub(crate) struct Claimer<S> {
     pub(crate) topics: Topics,
     /// The topics that the sink reads, with their targets.
     pub(crate) subscription: Subscription,
-    /// The sink's consumer group, if offsets are mirrored to it.
-    pub(crate) mirror: Option<Arc<MirroredGroup>>,
     /// The topics that have been claimed before. If the store has no record of such a topic, somebody has
     /// emptied its tables.
     pub(crate) claimed_topics: TopicSet,
-    /// Finds the other topics that must not be given a first position.
-    pub(crate) lost_offsets: LostOffsetsGuard,
-    /// Finds out whether the target has lost its data too, if the sink may then start over.
-    pub(crate) empty_target_check: Option<EmptyTargetCheck>,
+    /// Decides whether a topic may be given its first offsets, and whether a partition may continue.
+    pub(crate) starts: StartGuard,
     /// The topics for which the warning about a missing topic id has been logged.
     pub(crate) topics_without_id: TopicSet,
     pub(crate) lock_waits: LockWaitPermits,
@@ -194,10 +188,8 @@ struct UnclaimedPartitions {
 #[derive(Default)]
 struct RegisteredTopics {
     identities: BTreeMap<Arc<str>, TopicIdentity>,
-    /// The topics that were claimed before, and of which the store has no record now.
-    lost: BTreeSet<Arc<str>>,
-    /// The other topics that wait for an operator to give them a position.
-    held: HeldTopics,
+    /// The topics that wait for an operator to give them a position, or that start over.
+    held: TopicStarts,
     /// Why the first of the remaining topics could not be registered.
     failure: Option<Failure>,
 }
@@ -296,26 +288,21 @@ impl<S: Store> Claimer<S> {
         let mut unclaimed = UnclaimedPartitions { failure: topics.failure, ..UnclaimedPartitions::default() };
 
         let mut identified = Vec::new();
-        let mut lost = Vec::new();
         for request in requests {
             if let Some(topic) = topics.identities.get(&request.place.topic) {
                 let want = Wanted { place: request.place.clone(), topic: topic.clone() };
                 identified.push(IdentifiedRequest { want, claim: request.claim });
-            } else if topics.lost.contains(&request.place.topic) {
-                lost.push(request.clone());
-            } else if topics.held.contains_key(&request.place.topic) {
-                self.halt_held_partition(request, &topics.held);
-            } else {
+            } else if !topics.held.contains_key(&request.place.topic) {
                 unclaimed.unidentified.push(request.clone());
             }
         }
 
-        self.handle_lost_topics(&lost).await?;
+        self.handle_held_topics(requests, &topics.held).await?;
         if identified.is_empty() {
             return Ok(unclaimed);
         }
 
-        let patterns = self.lost_offsets.record_patterns(&*self.store, &self.monitor, &self.identity);
+        let patterns = self.starts.record_patterns(&*self.store, &self.identity);
         self.with_timeout("recording the patterns", patterns).await?;
 
         let rows: Vec<Wanted> = identified.iter().map(|request| request.want.clone()).collect();
@@ -469,10 +456,6 @@ impl<S: Store> Claimer<S> {
         let held = self.held_topics(&facts, &recorded).await?;
         let mut topics = RegisteredTopics { held, ..RegisteredTopics::default() };
         for (facts, recorded) in facts.into_iter().zip(recorded) {
-            if recorded.is_none() && self.claimed_topics.contains(&facts.name) {
-                topics.lost.insert(facts.name);
-                continue;
-            }
             if topics.held.contains_key(&facts.name) {
                 continue;
             }

@@ -16,6 +16,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use crate::clients::kafka::{CLIENT_ID, GroupProtocol, MemberAssignment, Monitor, PartitionBounds};
 use crate::model::record::TopicPartition;
 use crate::model::store::{Row, Store};
+use crate::runtime::supervisor::handover::OwnGroup;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::supervisor::watch::{BackgroundTaskResult, SharedWatchList};
@@ -56,6 +57,8 @@ pub(crate) struct ForeignMemberWatcher<S> {
     pub(crate) monitor: Monitor,
     pub(crate) live: Arc<LiveSink>,
     pub(crate) group: Arc<str>,
+    /// The same group, if the sink mirrors its offsets, from which another member would continue.
+    pub(crate) mirrored_group: Option<Arc<OwnGroup>>,
     pub(crate) protocol: GroupProtocol,
     /// Our own `client.id`, which every process with this configuration uses.
     pub(crate) client: String,
@@ -115,6 +118,14 @@ impl<S: Store> ForeignMemberWatcher<S> {
     async fn look(&self, observed: &mut ObservedPartitions) -> Option<GroupFindings> {
         let (mut members, is_empty) = self.members().await?;
         let ours = self.watch_list.get().places;
+        if let Some(group) = self.mirrored_group.as_ref().filter(|_| !ours.is_empty())
+            && let Err(failure) =
+                group.refuse_connect(members.iter().map(|member| (&*member.client, &*member.host)))
+        {
+            let _ = self.to_supervisor.send(BackgroundTaskResult::OtherProgram(failure));
+            return None;
+        }
+
         for member in &mut members {
             member.places.retain(|place| self.subscription.contains(&place.topic));
         }

@@ -1,9 +1,8 @@
 //! Supports moving from another consumer with `start = "group:NAME"`, and back to one with `mirror_offsets`.
 //!
-//! The offsets in Kafka are read for only two purposes: to create a topic's first offset rows, and to refuse
-//! to run. The offsets that we commit have a marker in their metadata. An offset without it shows that
-//! another program has read further, and we would write its records again. This module must not move a stored
-//! offset.
+//! The offsets in Kafka are read for only two purposes: to create a topic's first offset rows, and as
+//! evidence against a start. The offsets that we commit have a marker in their metadata, so an offset without
+//! it is another program's. This module must not move a stored offset.
 //!
 //! Only the consumer group can show such progress, so offsets that were taken over from another group are
 //! marked in that group too.
@@ -19,8 +18,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use self::old_group::PredecessorGroup;
 pub(super) use self::old_group::TakeoverOffsets;
-pub(crate) use self::own_group::MirroredGroup;
-pub(super) use self::own_group::{note_mirrored, was_mirrored};
+pub(crate) use self::own_group::OwnGroup;
 use crate::clients::kafka::producer::{GroupOffset, ProducerError};
 use crate::clients::kafka::{self, ErrorCode, GroupClient, Monitor, PropertySource};
 use crate::config::{SinkConfig, handover_conflict};
@@ -28,6 +26,7 @@ use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
 use crate::model::store::Store;
 use crate::runtime::supervisor::preflight::StartupCheckReport;
+use crate::runtime::supervisor::start_decision::TopicStarts;
 use crate::runtime::supervisor::watch::BackgroundTaskResult;
 
 const ANSWER_MAX: Duration = Duration::from_secs(5);
@@ -43,8 +42,9 @@ const CONNECT: &str = "connector-consumer-";
 pub(crate) struct HandoverGuard {
     /// The group in `start = "group:NAME"`, at whose offsets the sink continues.
     pub(super) previous_group: Option<PredecessorGroup>,
-    /// The sink's own group, if offsets are or were mirrored to it.
-    pub(super) mirrored_group: Option<Arc<MirroredGroup>>,
+    /// The sink's own group. It is `None` for a relay, and for a sink that keeps its offsets in that group.
+    pub(super) own_group: Option<Arc<OwnGroup>>,
+    mirror_offsets: bool,
 }
 
 /// A message about the mirrored offsets. It is `Ok` if Kafka has all stored offsets, and `Err` if it lacks
@@ -59,25 +59,35 @@ pub(super) struct HandoverFindings {
 }
 
 impl HandoverGuard {
-    /// A group that `was_mirrored` stays guarded after `mirror_offsets` is removed.
     pub(super) fn new<S: Store>(
         settings: &SinkConfig,
-        was_mirrored: bool,
+        is_relay: bool,
         store: &S,
         monitor: &Monitor,
-        partitions: &BTreeMap<Arc<str>, i32>,
     ) -> Result<Self, Failure> {
-        let (old, mirrors) = (settings.start_group.as_deref(), settings.mirror_offsets);
-        if let Some((key, why)) = handover_conflict(old, mirrors, &settings.group, store.seat().is_some()) {
+        let (old, to_kafka) = (settings.start_group.as_deref(), store.seat().is_some());
+        if let Some((key, why)) = handover_conflict(old, false, &settings.group, to_kafka) {
             return Err(Failure::fatal(format!("sinks.{}.{key}: {why}", settings.name)));
         }
-        let group = |name: &str, key| WatchedGroup::new(settings, key, name.into(), monitor, partitions);
-        let own_key = if mirrors { "mirror_offsets" } else { "group" };
+
+        let group = |name: &str, key| WatchedGroup::new(settings, key, name.into(), monitor);
         Ok(Self {
             previous_group: old.map(|name| PredecessorGroup(group(name, "start"))),
-            mirrored_group: (mirrors || was_mirrored)
-                .then(|| Arc::new(MirroredGroup(group(&settings.group, own_key)))),
+            own_group: (!is_relay && !to_kafka).then(|| Arc::new(OwnGroup(group(&settings.group, "group")))),
+            mirror_offsets: settings.mirror_offsets,
         })
+    }
+
+    /// Sets the topics whose offsets are taken over, with their partition counts.
+    pub(super) fn set_topics(&mut self, partitions: &BTreeMap<Arc<str>, i32>) {
+        if let Some(PredecessorGroup(group)) = &mut self.previous_group {
+            group.places = super::starts::places(partitions);
+        }
+    }
+
+    /// Returns the sink's own group if offsets are mirrored to it.
+    pub(super) fn mirrored_group(&self) -> Option<&Arc<OwnGroup>> {
+        self.own_group.as_ref().filter(|_| self.mirror_offsets)
     }
 
     /// Returns the offsets to take over and the state of the mirror, before a start. It changes nothing.
@@ -85,42 +95,29 @@ impl HandoverGuard {
         &self,
         settings: &SinkConfig,
         store: &S,
+        starts: &TopicStarts,
     ) -> Result<HandoverFindings, Failure> {
         let mut findings = HandoverFindings::default();
         if let Some(previous) = &self.previous_group {
             findings.takeover = previous.look(settings, store).await?;
         }
-        if let Some(mirrored) = &self.mirrored_group {
-            findings.mirror = Some(mirrored.look(store).await?);
+        if let Some(mirrored) = self.mirrored_group() {
+            findings.mirror = mirrored.look(starts).await?;
         }
         Ok(findings)
     }
-
-    /// Returns `Fatal` if another program has appeared in one of the groups.
-    async fn check_no_other_program<S: Store>(&self, store: &S) -> Result<(), Failure> {
-        // A check that gets no answer must not keep the other one from running.
-        let mut results = Vec::new();
-        if let Some(own) = &self.mirrored_group {
-            results.push(own.refuse_connect().await);
-        }
-        if let Some(old) = &self.previous_group {
-            results.push(old.offsets_if_idle(store).await.map(drop));
-        }
-        let mut failures = results.into_iter().filter_map(Result::err);
-        failures.find(|failure| failure.class == Class::Fatal).map_or(Ok(()), Err)
-    }
 }
 
-/// Checks the groups periodically, until another program appears or the supervisor has ended.
+/// Checks the group in `start` periodically, until another program appears or the supervisor has ended.
 pub(super) async fn watch<S: Store>(
     checked: Arc<StartupCheckReport>,
     store: Arc<S>,
     to_supervisor: UnboundedSender<BackgroundTaskResult>,
 ) {
+    let Some(old) = &checked.handover.previous_group else { return };
     while !to_supervisor.is_closed() {
         tokio::time::sleep(LOOK_EVERY).await;
-        if let Ok(Err(failure)) =
-            tokio::time::timeout(LOOK_MAX, checked.handover.check_no_other_program(&*store)).await
+        if let Ok(Err(failure)) = tokio::time::timeout(LOOK_MAX, old.offsets_if_idle(&*store)).await
             && failure.class == Class::Fatal
         {
             let _ = to_supervisor.send(BackgroundTaskResult::OtherProgram(failure));
@@ -135,20 +132,15 @@ struct WatchedGroup {
     key: String,
     monitor: Monitor,
     client: Arc<GroupClient>,
-    /// The sink's partitions when it started.
+    properties: PropertySource,
+    /// The sink's partitions when it started. Only a takeover needs them.
     places: Vec<TopicPartition>,
 }
 
 type OffsetMap = BTreeMap<TopicPartition, i64>;
 
 impl WatchedGroup {
-    fn new(
-        settings: &SinkConfig,
-        key: &str,
-        name: Arc<str>,
-        monitor: &Monitor,
-        partitions: &BTreeMap<Arc<str>, i32>,
-    ) -> Self {
+    fn new(settings: &SinkConfig, key: &str, name: Arc<str>, monitor: &Monitor) -> Self {
         let source = settings.clone();
         let source: PropertySource = Arc::new(move || source.properties());
         let client = GroupClient::alone(&source, &name);
@@ -157,7 +149,8 @@ impl WatchedGroup {
             key: format!("sinks.{}.{key}", settings.name),
             monitor: monitor.clone(),
             client,
-            places: super::starts::places(partitions),
+            properties: source,
+            places: Vec::new(),
             name,
         }
     }
@@ -203,7 +196,7 @@ impl WatchedGroup {
 }
 
 /// Joins the first few items and counts the rest. Returns `None` if there are no items.
-fn listed(all: impl Iterator<Item = String>) -> Option<String> {
+pub(super) fn listed(all: impl Iterator<Item = String>) -> Option<String> {
     let all: Vec<String> = all.collect();
     let named = all.chunks(NAMED_MAX).next()?.join(", ");
     Some(match all.len().saturating_sub(NAMED_MAX) {

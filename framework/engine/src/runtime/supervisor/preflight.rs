@@ -13,15 +13,14 @@
 //!   `start = "group:NAME"` names. The *inherited* tables are those that the other program has begun to fill.
 //! - With `mirror_offsets`, the stored offsets are *mirrored*, or copied, to the sink's own consumer group,
 //!   so that another program can continue there.
-//! - The [`HandoverGuard`] watches both groups, because two programs must not write the same records.
+//! - The [`HandoverGuard`] reads both groups, because two programs must not write the same records. The
+//!   [`StartGuard`] decides from the offsets in them and in the store how each topic starts.
 
 mod brokers;
 mod connector;
 mod copied_topics;
-mod emptied;
 mod expired_history;
 mod filled_targets;
-mod first_start;
 mod matches;
 mod moved_topics;
 mod new_targets;
@@ -30,6 +29,7 @@ mod registration;
 mod steps;
 mod table_facts;
 mod takeover;
+mod topic_starts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
@@ -39,7 +39,6 @@ pub(crate) use self::brokers::cluster_id;
 use self::connector::check_connector;
 pub(crate) use self::connector::refuse_other_connector;
 use self::copied_topics::CopyCheck;
-pub(crate) use self::emptied::{EmptyTargetCheck, empty_target_check};
 use self::filled_targets::refuse_filled_targets;
 use self::matches::{MatchedTopic, PatternMatches};
 use self::moved_topics::MoveCheck;
@@ -62,8 +61,8 @@ use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::completeness::CompletenessTracker;
 use crate::runtime::supervisor::handover::{HandoverFindings, HandoverGuard, MirrorComparison};
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::lost_offsets::HeldTopics;
 use crate::runtime::supervisor::samples;
+use crate::runtime::supervisor::start_decision::{StartGuard, TopicStarts};
 use crate::runtime::supervisor::startup_retry::StartupRetry;
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::writer::{ConfigSource, open_on};
@@ -92,6 +91,13 @@ pub struct StartupCheckReport {
     /// A message that says whether the mirrored offsets match the stored ones.
     #[doc(hidden)]
     pub mirror: Option<MirrorComparison>,
+    /// A message for each topic in which partitions will stop although the sink starts, with the ways out.
+    #[doc(hidden)]
+    pub stops: Vec<String>,
+    /// A message that lists the partitions in which another program is ahead, even if the sink continues
+    /// there.
+    #[doc(hidden)]
+    pub overtaken: Option<String>,
     /// The topics that only a pattern matches and that cannot be written now, each with the reason. They are
     /// not in `targets` or `partitions`, and a running sink reads them once they can be written.
     #[doc(hidden)]
@@ -159,7 +165,9 @@ fn check_erased(
     ErasedConnector { store, config }: ErasedConnector,
     live: Option<LiveSink>,
 ) -> Pin<Box<dyn Future<Output = Result<StartupCheckReport, Failure>> + Send>> {
-    Box::pin(async move { run_checks::<_, ErasedSink>(&settings, &store, &config, live.as_ref()).await })
+    Box::pin(async move {
+        run_checks::<_, ErasedSink>(&settings, &store, &config, live.as_ref(), &TopicSet::default()).await
+    })
 }
 
 /// Runs the startup checks.
@@ -168,18 +176,26 @@ fn check_erased(
 /// the problem in that status, and stores what the running sink relies on. Without `live`, this is a dry run,
 /// which stores nothing and fails instead of waiting.
 ///
+/// `claimed_before` has the topics that this process claimed before its target was emptied.
+///
 /// The methods of `checks` are in `preflight/steps.rs`.
 pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
     target_config: &ConfigSource<K::Config>,
     live: Option<&LiveSink>,
+    claimed_before: &TopicSet,
 ) -> Result<StartupCheckReport, Failure> {
     settings.validate()?;
     store.apply_settings(settings)?;
     let event_id_store = if settings.dedupe.is_some() { Some(inbox::of(&**store)?) } else { None };
     let selection = settings.selection()?;
     let monitor = Monitor::shared(settings).map_err(|error| Failure::fatal(error.to_string()))?;
+
+    // The clients of the groups look for their coordinators while the other checks run.
+    let is_relay = live.is_some_and(LiveSink::is_of_relay);
+    let mut handover = HandoverGuard::new(settings, is_relay, &**store, &monitor)?;
+    let guard = StartGuard::new::<S, K>(settings, store, target_config, &monitor, &handover)?;
 
     let retry = StartupRetry { live, until_end: settings.until_end };
     let checks = StartupChecks { settings, store, monitor: &monitor, selection: &selection, live, retry };
@@ -191,8 +207,11 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
     let identity = checks.take_possession_and_identify(&cluster.id).await?;
     checks.log_guarantee(&opened.topic_targets, &offsets_table, cluster.named.topic_id_support);
 
-    let CheckedHandover { handover, findings, inherited_tables, without_offsets, possibly_moved } =
-        refuse_unsafe_start::<S, K>(&checks, &opened, &topics, &identity).await?;
+    // Another consumer group can also advance in a topic that this sink leaves out.
+    handover.set_topics(&topics.partitions_with_left_out);
+    let starts = checks.decide_starts(&guard, &topics.partitions, claimed_before).await?;
+    let CheckedHandover { findings, inherited_tables, possibly_moved } =
+        refuse_unsafe_start::<S, K>(&checks, &opened, &topics, &identity, &handover, &starts).await?;
 
     // Look for problems in the tables, in sampled records and in the history of the topics.
     let OpenedTargets { sink, topic_targets } = opened;
@@ -210,9 +229,7 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
             .store_takeover(&inherited_tables, &handover, &identity, &stored_targets, &claimed_topics)
             .await?;
         let missing = &cluster.named.missing;
-        checks
-            .register_topics(&identity, &stored_targets, missing, &topics.matched, &without_offsets)
-            .await?;
+        checks.register_topics(&identity, &stored_targets, missing, &topics.matched, &starts).await?;
     }
 
     // Prepare the state that the running sink takes over.
@@ -229,7 +246,9 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
         partitions: topics.partitions,
         ends,
         start: takeover_message,
-        mirror: if settings.mirror_offsets { findings.mirror } else { None },
+        mirror: findings.mirror,
+        stops: guard.stops(&starts),
+        overtaken: guard.describe_ahead(starts.values()),
         left_out: topics.left_out,
         expired_history,
         possibly_moved,
@@ -284,12 +303,9 @@ async fn find_topics<S: Store, K: Sink<S>>(
 
 /// The result of [`refuse_unsafe_start`].
 struct CheckedHandover {
-    handover: HandoverGuard,
     /// The offsets of a takeover, and whether the mirrored offsets match the stored ones.
     findings: HandoverFindings,
     inherited_tables: InheritedTables,
-    /// The topics that wait for a position, or that start over although they have mirrored offsets.
-    without_offsets: HeldTopics,
     /// See [`StartupCheckReport::possibly_moved`].
     possibly_moved: BTreeMap<Arc<str>, String>,
 }
@@ -300,15 +316,14 @@ async fn refuse_unsafe_start<S: Store, K: Sink<S>>(
     opened: &OpenedTargets<K>,
     topics: &SelectedTopics,
     identity: &Identity,
+    handover: &HandoverGuard,
+    starts: &TopicStarts,
 ) -> Result<CheckedHandover, Failure> {
     let StartupChecks { settings, store, retry, .. } = *checks;
     let is_real_start = checks.is_real_start();
 
-    // Another consumer group can also advance in a topic that this sink leaves out.
-    let handover = checks.guard_handover(&topics.partitions_with_left_out, identity).await?;
-    let without_offsets =
-        checks.refuse_lost_offsets(&handover, opened.sink.as_ref(), &topics.partitions).await?;
-    let findings = retry.kafka(|| handover.inspect(settings, &**store)).await?;
+    let without_offsets = checks.without_first_start(starts);
+    let findings = retry.kafka(|| handover.inspect(settings, &**store, starts)).await?;
     let inherited_tables =
         checks.find_inherited_tables(opened, &topics.partitions, &findings.takeover).await?;
 
@@ -326,7 +341,7 @@ async fn refuse_unsafe_start<S: Store, K: Sink<S>>(
     };
 
     retry.database(|| check_connector::<S, K>(store, settings, is_real_start)).await?;
-    Ok(CheckedHandover { handover, findings, inherited_tables, without_offsets, possibly_moved })
+    Ok(CheckedHandover { findings, inherited_tables, possibly_moved })
 }
 
 /// Returns the target of each topic under the name that offset rows store.
@@ -356,13 +371,13 @@ fn record_origin_columns<'t, S: Store, K: Sink<S>>(
 }
 
 /// An opened sink and the target of each topic. The sink is `None` if there is no topic yet.
-struct OpenedTargets<K> {
-    sink: Option<K>,
+pub(super) struct OpenedTargets<K> {
+    pub(super) sink: Option<K>,
     topic_targets: Vec<TopicAndTarget>,
 }
 
 /// Opens the sink for the topics in `names`, on a connection that is dropped afterwards.
-async fn open_targets<S: Store, K: Sink<S>>(
+pub(super) async fn open_targets<S: Store, K: Sink<S>>(
     settings: &SinkConfig,
     store: &Arc<S>,
     target_config: &ConfigSource<K::Config>,

@@ -65,7 +65,7 @@ use crate::model::sink::Sink;
 use crate::model::store::{Claimed, Row, Store};
 use crate::runtime::memory::MemoryShare;
 use crate::runtime::metrics::emit;
-use crate::runtime::supervisor::claimer::{ClaimResult, RETRY_DELAY};
+use crate::runtime::supervisor::claimer::{ClaimResult, RETRY_DELAY, TopicSet};
 use crate::runtime::supervisor::expiry::EventIdExpiry;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::preflight::{StartupCheckReport, run_checks};
@@ -102,8 +102,11 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
     mut shutdown: Receiver<bool>,
 ) -> SinkOutcome {
     emit::begin(&settings.group, &settings.owner);
+    let claimed = TopicSet::default();
     let (mut samples, mut checked) =
-        match run_startup_checks::<S, K>(&settings, &store, &target_config, &live, &mut shutdown).await {
+        match run_startup_checks::<S, K>(&settings, &store, &target_config, &live, &claimed, &mut shutdown)
+            .await
+        {
             Ok(passed) => passed,
             Err(outcome) => return outcome,
         };
@@ -136,8 +139,15 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
             SessionEnd::Ended(outcome) => return outcome,
             SessionEnd::TargetEmptied => {
                 // The target has lost its data and its offsets, so the sink starts over.
-                let checks =
-                    run_startup_checks::<S, K>(&settings, &store, &target_config, &live, &mut shutdown);
+                let claimed = checked.claimed_topics.clone();
+                let checks = run_startup_checks::<S, K>(
+                    &settings,
+                    &store,
+                    &target_config,
+                    &live,
+                    &claimed,
+                    &mut shutdown,
+                );
                 match checks.await {
                     Ok(passed) => (samples, checked) = passed,
                     Err(outcome) => return outcome,
@@ -199,10 +209,11 @@ async fn run_startup_checks<S: Store, K: Sink<S>>(
     store: &Arc<S>,
     target_config: &ConfigSource<K::Config>,
     live: &LiveSink,
+    claimed_before: &TopicSet,
     shutdown: &mut Receiver<bool>,
 ) -> Result<(BackgroundSamples, Arc<StartupCheckReport>), SinkOutcome> {
     let checks = async {
-        let mut checked = run_checks::<S, K>(settings, store, target_config, Some(live))
+        let mut checked = run_checks::<S, K>(settings, store, target_config, Some(live), claimed_before)
             .await
             .map_err(SinkOutcome::Refused)?;
         prepare_subscription(settings, &**store, &checked).await;

@@ -189,8 +189,9 @@ impl SinkTask {
         self
     }
 
-    /// Also commits the stored offsets to the sink's Kafka consumer group, about once a second and at the
-    /// end. The sink never takes its position from there.
+    /// Sets whether the stored offsets are also committed to the sink's Kafka consumer group, about once a
+    /// second and at the end, which is the default. The sink never takes its position from there, but notices
+    /// by them that its store has lost the offsets. This has no effect on a sink that writes to Kafka.
     #[must_use]
     pub fn mirror_offsets(mut self, mirror_offsets: bool) -> Self {
         self.settings.mirror_offsets = mirror_offsets;

@@ -16,13 +16,15 @@ const ATTEMPT_MAX: Duration = Duration::from_secs(60);
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum AwaitedService {
     Kafka,
+    /// The coordinator of the sink's own consumer group.
+    Group,
     Database,
 }
 
 impl AwaitedService {
     const fn name(self) -> &'static str {
         match self {
-            Self::Kafka => "Kafka",
+            Self::Kafka | Self::Group => "Kafka",
             Self::Database => "the database",
         }
     }
@@ -36,6 +38,9 @@ pub(crate) struct StartupRetry<'l> {
 }
 
 impl StartupRetry<'_> {
+    /// Makes one attempt, for a caller that has its own retries.
+    pub(crate) const NEVER: StartupRetry<'static> = StartupRetry { live: None, until_end: false };
+
     /// Repeats a check that waits for the brokers. See [`Self::wait`].
     pub(crate) async fn kafka<T, F>(self, attempt: impl FnMut() -> F) -> Result<T, Failure>
     where
@@ -73,9 +78,13 @@ impl StartupRetry<'_> {
             let failure = match (answer, self.live) {
                 (Ok(answer), live) => {
                     if let Some(live) = live.filter(|_| attempts > 0) {
-                        for cause in
-                            [StallCause::Kafka, StallCause::Topic, StallCause::Database, StallCause::Table]
-                        {
+                        for cause in [
+                            StallCause::Kafka,
+                            StallCause::Group,
+                            StallCause::Topic,
+                            StallCause::Database,
+                            StallCause::Table,
+                        ] {
                             live.stall_table().clear_stall(&StallScope::Sink, cause, Instant::now());
                         }
                         tracing::info!(
@@ -110,12 +119,14 @@ impl StartupRetry<'_> {
     /// Returns the stall cause to report while a failure is retried, or `None` if retrying cannot help.
     fn cause(self, service: AwaitedService, class: Class) -> Option<StallCause> {
         match (class, service) {
-            (Class::Transient | Class::Timeout | Class::WrongServer, AwaitedService::Kafka) => {
-                Some(StallCause::Kafka)
-            }
+            (
+                Class::Transient | Class::Timeout | Class::WrongServer,
+                AwaitedService::Kafka | AwaitedService::Group,
+            ) => Some(StallCause::Kafka),
             (Class::Transient | Class::Timeout | Class::WrongServer, AwaitedService::Database) => {
                 Some(StallCause::Database)
             }
+            (Class::SickObject, AwaitedService::Group) => Some(StallCause::Group),
             (Class::SickObject | Class::StaleCatalog, AwaitedService::Kafka) => Some(StallCause::Topic),
             (Class::SickObject | Class::StaleCatalog, AwaitedService::Database) if !self.until_end => {
                 Some(StallCause::Table)

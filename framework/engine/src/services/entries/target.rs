@@ -102,7 +102,7 @@ pub trait EntryTarget: Sized + Send + Sync + 'static {
     }
 
     /// Returns whether the storage system can lose all data and entries in normal operation. A running sink then
-    /// starts over, unless [`holds_rows`](crate::Sink::holds_rows) finds data.
+    /// starts over, unless the sink has data left or its totals cannot be rebuilt.
     #[doc(hidden)]
     fn is_volatile(&self) -> bool {
         false

@@ -55,7 +55,7 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
             SinkTask::new::<S, VerifiedOutbox<K>>(self.settings.clone(), Arc::clone(&self.store), config);
         let live = task.live();
         let relay = Arc::new(self);
-        task.outside_memory_budget().within(move |sink, stop, shutdown| {
+        task.mirror_offsets(false).outside_memory_budget().within(move |sink, stop, shutdown| {
             Arc::clone(&relay).run(Arc::clone(&live), Arc::clone(&verifier), sink, stop, shutdown, until_end)
         })
     }

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use rdkafka::consumer::{CommitMode, Consumer};
+use rdkafka::error::KafkaError;
 use rdkafka::{Offset, TopicPartitionList};
 
 use super::{MonitorClient, PropertySource, client_of, config, locked};
@@ -91,9 +92,19 @@ impl GroupClient {
         }
 
         self.ask(move |client| {
+            // Some brokers answer with an error if the group has never had a member or an offset.
+            let is_new = |error: &KafkaError| error.rdkafka_error_code() == Some(ErrorCode::GroupIdNotFound);
+            let committed = match client.committed_offsets(list, timeout) {
+                Err(error) if is_new(&error) => return Ok(Vec::new()),
+                committed => committed?,
+            };
+
             let mut found = Vec::new();
-            for element in client.committed_offsets(list, timeout)?.elements() {
-                element.error()?;
+            for element in committed.elements() {
+                match element.error() {
+                    Err(error) if is_new(&error) => continue,
+                    result => result?,
+                }
                 if let Offset::Offset(offset) = element.offset() {
                     let place = TopicPartition::new(element.topic(), element.partition());
                     found.push(GroupOffset { place, offset, metadata: element.metadata().to_owned() });

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::{GroupClient, Monitor, MonitorError, PropertySource, TIMEOUT, locked};
 use crate::clients::kafka::ffi::{self, AdminError};
 use crate::clients::kafka::producer::GroupOffset;
-use crate::clients::kafka::{ErrorCode, TAKEN};
+use crate::clients::kafka::{ErrorCode, GroupProgress, TAKEN};
 use crate::model::record::TopicPartition;
 
 /// A member of a consumer group. A process that was killed remains a member until its session times out.
@@ -60,6 +60,19 @@ impl Monitor {
         Ok(found.into_iter().map(|committed| (committed.place, committed.offset)).collect())
     }
 
+    /// Returns the offsets that a sink's own consumer group has for these partitions.
+    ///
+    /// # Errors
+    /// The group's coordinator does not answer, or we may not describe the group.
+    #[doc(hidden)]
+    pub async fn group_progress(
+        &self,
+        group: &str,
+        places: &[TopicPartition],
+    ) -> Result<GroupProgress, MonitorError> {
+        Ok(GroupProgress::from_iter(self.offsets_with_metadata(group, places).await?))
+    }
+
     /// Returns the consumer group of the sink that has taken over a group's offsets for these partitions.
     ///
     /// # Errors
@@ -92,13 +105,28 @@ impl Monitor {
     /// The group's coordinator does not answer, or we may not describe the group.
     #[doc(hidden)]
     pub async fn group_members(&self, group: &str) -> Result<GroupMembers, MonitorError> {
+        self.describe_members(group, |_| false).await
+    }
+
+    /// Returns the live members of a consumer group, or none if the brokers do not describe it to us.
+    pub(crate) async fn visible_members(&self, group: &str) -> Result<Vec<GroupMember>, MonitorError> {
+        Ok(self.describe_members(group, AdminError::is_permanent).await?.members)
+    }
+
+    async fn describe_members(
+        &self,
+        group: &str,
+        counts_as_empty: fn(&AdminError) -> bool,
+    ) -> Result<GroupMembers, MonitorError> {
         let (group, timed_out) = (group.to_owned(), Arc::new(AtomicBool::new(false)));
         let flag = Arc::clone(&timed_out);
-        let described = self.ask(move |client| {
-            ffi::describe_members(client, &group, TIMEOUT).map_err(|error| {
+        let described = self.ask(move |client| match ffi::describe_members(client, &group, TIMEOUT) {
+            Ok(found) => Ok(GroupMembers { members: found.members, is_rebalancing: found.is_rebalancing }),
+            Err(error) if counts_as_empty(&error) => Ok(GroupMembers::default()),
+            Err(error) => {
                 flag.store(error.code == ErrorCode::OperationTimedOut, Ordering::Relaxed);
-                AdminError { reason: format!("group {group}: {}", error.reason), ..error }
-            })
+                Err(AdminError { reason: format!("group {group}: {}", error.reason), ..error })
+            }
         });
         let described = described.await;
         if timed_out.load(Ordering::Relaxed) {
@@ -106,6 +134,6 @@ impl Monitor {
             let inner = Arc::clone(&self.0);
             let _ = tokio::task::spawn_blocking(move || inner.reconnect()).await;
         }
-        described.map(|found| GroupMembers { members: found.members, is_rebalancing: found.is_rebalancing })
+        described
     }
 }

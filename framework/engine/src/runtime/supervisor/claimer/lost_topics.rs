@@ -1,65 +1,89 @@
-//! Handles the partitions of topics that the store has no record of, and that must not begin as new ones.
+//! Handles the partitions of topics that have no stored offsets, and that a claim must not give any.
 
 use super::*;
+use crate::runtime::supervisor::start_decision::{Decision, History, TopicStart};
+use crate::runtime::supervisor::startup_retry::StartupRetry;
 
 impl<S: Store> Claimer<S> {
-    /// Has the sink start over if its data was lost together with the offsets, and stops the partitions otherwise.
-    pub(super) async fn handle_lost_topics(&self, lost: &[ClaimRequest]) -> Result<(), Failure> {
-        if lost.is_empty() {
-            return Ok(());
-        }
-
-        let places: Vec<TopicPartition> = lost.iter().map(|request| request.place.clone()).collect();
-        if let Some(is_empty) = &self.empty_target_check
-            && self.serialized_query("reading the offsets", self.store.rows(&places)).await?.is_empty()
-            && self.serialized_query("searching for the sink's data", is_empty()).await?
-        {
-            self.send_result(ClaimResult::TargetEmptied);
-            return Ok(());
-        }
-
-        for ClaimRequest { place, claim } in lost.iter().cloned() {
-            if self.store.seat().is_some() {
-                self.send_halt(&place, claim, Claim::Missing);
-                continue;
-            }
-
-            let reason = "its offset row is missing, and so is the record of its topic, although the topic was \
-                          claimed before. The internal tables were emptied or created again, the target has lost \
-                          its data, or row-level security hides them, which check reports";
-            self.halt_without_topic(place, claim, reason.to_owned());
-        }
-        Ok(())
-    }
-
-    /// Returns the topics that this process is about to claim first, and whose offsets may have been lost.
+    /// Returns those of the topics without offsets that are held back, or that only a new start may register.
     pub(super) async fn held_topics(
         &self,
         topics: &[TopicFacts],
         recorded: &[Option<i32>],
-    ) -> Result<HeldTopics, Failure> {
-        let mut new = BTreeMap::new();
-        for (facts, recorded) in topics.iter().zip(recorded) {
-            if let (TopicState::Exists { partitions, .. }, None) = (&facts.state, recorded)
-                && !self.claimed_topics.contains(&facts.name)
-            {
-                new.insert(Arc::clone(&facts.name), *partitions);
+    ) -> Result<TopicStarts, Failure> {
+        let new = topics.iter().zip(recorded).filter(|(_, count)| count.unwrap_or(0) == 0);
+        let mut starts = self.examine(new.map(|(facts, _)| facts).collect()).await?;
+
+        starts.retain(|_, start| start.decision.holds_back() || starts_over(start));
+        Ok(starts)
+    }
+
+    /// Has the sink start over if none of its topics prevents that, and stops these partitions otherwise.
+    pub(super) async fn handle_held_topics(
+        &self,
+        requests: &[ClaimRequest],
+        held: &TopicStarts,
+    ) -> Result<(), Failure> {
+        let mut obstacles = TopicStarts::new();
+        if held.values().any(starts_over) {
+            let topics =
+                self.monitor.topics(&self.subscription.topics()).await.map_err(starts::from_kafka)?;
+            obstacles = self.examine(topics.iter().collect()).await?;
+            obstacles.retain(|_, start| start.decision.holds_back() && start.history != History::Awaited);
+
+            if obstacles.is_empty() {
+                self.send_result(ClaimResult::TargetEmptied);
+                return Ok(());
             }
         }
-        self.with_timeout("looking for lost offsets", self.lost_offsets.held_topics(&*self.store, &new)).await
+
+        for request in requests {
+            if let Some(start) = held.get(&request.place.topic) {
+                self.halt_held_partition(request, start, &obstacles);
+            }
+        }
+        Ok(())
     }
 
-    /// Stops a partition of one of the `held` topics. The reason shows only its own mirrored offset.
-    pub(super) fn halt_held_partition(&self, request: &ClaimRequest, held: &HeldTopics) {
+    async fn examine(&self, topics: Vec<&TopicFacts>) -> Result<TopicStarts, Failure> {
+        let partitions = BTreeMap::from_iter(topics.into_iter().filter_map(|facts| match facts.state {
+            TopicState::Exists { partitions, .. } => Some((Arc::clone(&facts.name), partitions)),
+            _ => None,
+        }));
+        if partitions.is_empty() {
+            return Ok(TopicStarts::new());
+        }
+
+        let starts =
+            self.starts.examine(&*self.store, &partitions, &self.claimed_topics, StartupRetry::NEVER);
+        self.serialized_query("looking for lost offsets", starts).await
+    }
+
+    /// Stops a partition. `obstacles` has the other topics that keep its own from starting over.
+    fn halt_held_partition(&self, request: &ClaimRequest, start: &TopicStart, obstacles: &TopicStarts) {
         let ClaimRequest { place, claim } = request.clone();
-        let mirrored = held.get(&place.topic).and_then(|offsets| offsets.get(&place));
-        let mirrored = BTreeMap::from_iter(mirrored.map(|offset| (place.clone(), *offset)));
-        let reason = self.lost_offsets.explain(&HeldTopics::from([(Arc::clone(&place.topic), mirrored)]));
-        self.halt_without_topic(place, claim, reason);
-    }
+        let reason = match (start.history, start.decision) {
+            (History::Lost, _) if self.keeps_offsets_in_kafka() => {
+                return self.send_halt(&place, claim, Claim::Missing);
+            }
+            (_, Decision::StartOver(_)) => format!(
+                "its stored offset is lost, and the sink cannot start over because of these topics: {}",
+                Vec::from_iter(obstacles.keys().map(|topic| &**topic)).join(", ")
+            ),
+            (History::Lost, Decision::RefuseLost | Decision::AwaitPosition) => {
+                "its offset row is missing, and so is the record of its topic, although the topic was \
+                 claimed before. The internal tables were emptied or created again, the target has lost its \
+                 data, or row-level security hides them, which check reports"
+                    .to_owned()
+            }
+            _ => self.starts.explain_partition(&place, start),
+        };
 
-    fn halt_without_topic(&self, place: TopicPartition, claim: ClaimNumber, reason: String) {
         let halt = PartitionHalt::with_fault(OffsetFault::NoTopicRecord, reason);
         self.send_result(ClaimResult::Halted { place, claim, halt, found: ClaimFinding::NoRow });
     }
+}
+
+fn starts_over(start: &TopicStart) -> bool {
+    matches!(start.decision, Decision::StartOver(_))
 }

@@ -1,5 +1,5 @@
 //! Checks that the position in a claimed row can be read from. It is compared with the start and end of the
-//! log, and with the consumer group's offsets if those are mirrored.
+//! log, and with the consumer group's offsets.
 //!
 //! Invariant: if the brokers report leader epochs, a position above 0 is handed out only with an epoch, and
 //! only after that has been stored.
@@ -23,16 +23,11 @@ impl<S: Store> Claimer<S> {
         let others = self.read_by_others(&claimed).await;
 
         self.with_ends(claimed, |ClaimedRow { want, claim, row }, ends| {
+            let theirs = others.get(&want.place).copied();
             if row.paused {
-                tokio::spawn(Arc::clone(&self).paused(want.place, claim, row));
-            } else if let Some(theirs) = others.get(&want.place).filter(|theirs| **theirs > row.offset) {
-                let reason = format!(
-                    "another program in this consumer group has advanced the offset from {} to {theirs}. \
-                     Check whether the target has those records. If it has none of them, stop the sink and \
-                     delete the group in Kafka, so that the sink writes them all",
-                    row.offset
-                );
-                let halt = PartitionHalt { read_to: Some(*theirs), ..PartitionHalt::stopped(reason) };
+                tokio::spawn(Arc::clone(&self).paused(want.place, claim, row, theirs));
+            } else if let Some(theirs) = theirs {
+                let halt = PartitionHalt::overtaken(row.offset, theirs);
                 let found = ClaimFinding::Ours { fence: row.fence, offset: row.offset };
                 self.send_result(ClaimResult::Halted { place: want.place, claim, halt, found });
             } else if PositionValidity::new(row.offset, &ends) == PositionValidity::Readable
@@ -46,23 +41,24 @@ impl<S: Store> Claimer<S> {
         .await;
     }
 
-    /// Returns the offsets that another program has committed to the mirrored consumer group. It retries
-    /// until the brokers answer.
+    /// Returns the offset of each partition that must stop because another program is ahead. It retries until
+    /// the brokers answer.
     async fn read_by_others(&self, claimed: &[ClaimedRow]) -> BTreeMap<TopicPartition, i64> {
         let mut attempts = 0;
         loop {
             let wanted =
                 claimed.iter().filter(|ClaimedRow { want, claim, .. }| self.current.is(&want.place, *claim));
-            let places: Vec<TopicPartition> =
-                wanted.map(|ClaimedRow { want, .. }| want.place.clone()).collect();
-            let Some(group) = self.mirror.as_ref().filter(|_| !places.is_empty()) else {
+            let stored =
+                BTreeMap::from_iter(wanted.map(|claimed| (claimed.want.place.clone(), claimed.row.offset)));
+            if stored.is_empty() {
                 return BTreeMap::new();
-            };
-            let reason = match group.foreign_offsets(&places).await {
+            }
+
+            let reason = match self.starts.overtaken(&*self.store, &stored).await {
                 Ok(others) => return others,
                 Err(failure) => format!("claim: {failure}"),
             };
-            if self.report_stall(places.iter(), "mirror", &reason) {
+            if self.report_stall(stored.keys(), "group", &reason) {
                 tracing::warn!("{reason}; trying again");
             }
             attempts += 1;
@@ -70,15 +66,22 @@ impl<S: Store> Claimer<S> {
         }
     }
 
-    /// Halts a paused partition. The reason in its row shows who paused it.
-    async fn paused(self: Arc<Self>, place: TopicPartition, claim: ClaimNumber, row: Claimed) {
+    /// Halts a paused partition. The reason in its row shows who paused it. `read_to` is the offset of
+    /// another program that is ahead, which stops the partition after the pause.
+    async fn paused(
+        self: Arc<Self>,
+        place: TopicPartition,
+        claim: ClaimNumber,
+        row: Claimed,
+        read_to: Option<i64>,
+    ) {
         match self.serialized_query("reading the pause reason", self.store.state_reason(&place)).await {
             Ok(reason) => {
                 let found = ClaimFinding::Ours { fence: row.fence, offset: row.offset };
                 self.send_result(ClaimResult::Halted {
                     place,
                     claim,
-                    halt: PartitionHalt::paused(reason),
+                    halt: PartitionHalt { read_to, ..PartitionHalt::paused(reason) },
                     found,
                 });
             }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use crate::clients::kafka::{Monitor, TopicFacts, TopicState};
 use crate::config::SinkConfig;
 use crate::model::error::Failure;
+use crate::model::position::StartPolicy;
 use crate::model::store::{Identity, Starts, Store, StoredIdentity, TopicIdentity, copies};
 use crate::model::topics::Topics;
 use crate::runtime::supervisor::live::LiveSink;
@@ -44,27 +45,27 @@ impl<S: Store> TopicRegistrar<'_, S> {
                 .filter(|(_, known)| known.is_none())
                 .map(|(name, _)| name)
                 .collect();
-            self.topics(&new).await?;
+            self.topics(&new, self.settings.start).await?;
             self.store.register(self.identity, &starts::of_name(pattern.text(), self.settings.start)).await?;
         }
         Ok(())
     }
 
-    /// Registers these topics at the positions of the start policy.
-    pub(super) async fn topics(&self, names: &[Arc<str>]) -> Result<(), Failure> {
+    /// Registers these topics at the positions of a start policy.
+    pub(super) async fn topics(&self, names: &[Arc<str>], policy: StartPolicy) -> Result<(), Failure> {
         for facts in self.monitor.topics(names).await.map_err(starts::from_kafka)? {
-            self.record(facts).await?;
+            self.record(facts, policy).await?;
         }
         Ok(())
     }
 
-    async fn record(&self, facts: TopicFacts) -> Result<(), Failure> {
+    async fn record(&self, facts: TopicFacts, policy: StartPolicy) -> Result<(), Failure> {
         // The topic was deleted since it was listed. If it is created again, it counts as a new topic.
         let TopicState::Exists { id, partitions } = facts.state else { return Ok(()) };
         let target = self.targets.get(&facts.name).cloned();
         let target = target.unwrap_or_else(|| Arc::clone(&self.settings.name));
         let topic = TopicIdentity { name: facts.name, id: id.unwrap_or_default().into(), target };
-        let starts = starts::of_topic(self.monitor, &topic, partitions, self.settings.start, true).await?;
+        let starts = starts::of_topic(self.monitor, &topic, partitions, policy, true).await?;
         self.store.register(self.identity, &starts).await
     }
 }

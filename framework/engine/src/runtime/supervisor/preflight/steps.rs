@@ -9,7 +9,8 @@ use super::registration::{TopicRegistrar, register_missing_topics, report_missin
 use super::*;
 use crate::clients::kafka::TransactionContents;
 use crate::model::topics::Topics;
-use crate::runtime::supervisor::handover::{TakeoverOffsets, note_mirrored, was_mirrored};
+use crate::runtime::supervisor::handover::TakeoverOffsets;
+use crate::runtime::supervisor::start_decision::Decision;
 use crate::runtime::supervisor::starts;
 use crate::runtime::supervisor::startup_line::{DeliveryGuarantee, TopicIdSupport};
 use crate::runtime::supervisor::table_owners::refuse_conflicts;
@@ -204,23 +205,6 @@ impl<S: Store> StartupChecks<'_, S> {
         }
     }
 
-    /// Creates the guard against other consumers of the topics, and notes it if offsets are mirrored.
-    pub(super) async fn guard_handover(
-        &self,
-        watched: &BTreeMap<Arc<str>, i32>,
-        identity: &Identity,
-    ) -> Result<HandoverGuard, Failure> {
-        let Self { settings, store, monitor, retry, .. } = *self;
-        let mirrored = retry.database(|| was_mirrored(&**store)).await?;
-        let handover = HandoverGuard::new(settings, mirrored, &**store, monitor, watched)?;
-
-        // The note comes before the guard can refuse, so that removing the option cannot lift a refusal.
-        if self.is_real_start() && settings.mirror_offsets && !mirrored {
-            retry.database(|| note_mirrored(&**store, identity)).await?;
-        }
-        Ok(handover)
-    }
-
     /// Finds the tables that the group in `start` has filled, and refuses those that cannot be taken over.
     pub(super) async fn find_inherited_tables<K: Sink<S>>(
         &self,
@@ -243,7 +227,7 @@ impl<S: Store> StartupChecks<'_, S> {
         opened: &OpenedTargets<K>,
         partitions: &BTreeMap<Arc<str>, i32>,
         takeover: &TakeoverOffsets,
-        without_offsets: &HeldTopics,
+        without_offsets: &BTreeSet<Arc<str>>,
     ) -> Result<(), Failure> {
         let Self { settings, store, monitor, selection, retry, .. } = *self;
         let OpenedTargets { sink, topic_targets: tables } = opened;
@@ -251,9 +235,8 @@ impl<S: Store> StartupChecks<'_, S> {
 
         let refuse_filled = || async {
             let mut read_from_past = claimed_from_the_past(settings, store, selection, tables).await?;
-            read_from_past.retain(|topic| {
-                !takeover.fills_table_of(topic, tables) && !without_offsets.contains_key(topic)
-            });
+            read_from_past
+                .retain(|topic| !takeover.fills_table_of(topic, tables) && !without_offsets.contains(topic));
 
             refuse_filled_targets(settings, store, sink.as_ref(), partitions, tables, &read_from_past)
                 .await?;
@@ -275,14 +258,14 @@ impl<S: Store> StartupChecks<'_, S> {
         opened: &OpenedTargets<K>,
         partitions: &BTreeMap<Arc<str>, i32>,
         takeover: &TakeoverOffsets,
-        without_offsets: &HeldTopics,
+        without_offsets: &BTreeSet<Arc<str>>,
         identity: &Identity,
     ) -> Result<BTreeMap<Arc<str>, String>, Failure> {
         let Self { settings, store, monitor, retry, .. } = *self;
         let moves = MoveCheck { settings, store, monitor, cluster_id: &identity.cluster_id };
 
         let mut topics = BTreeSet::from_iter(partitions.keys().cloned());
-        topics.retain(|topic| !takeover.resumed.contains(topic) && !without_offsets.contains_key(topic));
+        topics.retain(|topic| !takeover.resumed.contains(topic) && !without_offsets.contains(topic));
         retry.database(|| moves.find(opened.sink.as_ref(), &topics)).await?.refuse()
     }
 
@@ -346,7 +329,7 @@ impl<S: Store> StartupChecks<'_, S> {
         targets: &BTreeMap<Arc<str>, Arc<str>>,
         unknown: &[Arc<str>],
         matched: &[MatchedTopic],
-        without_offsets: &HeldTopics,
+        topic_starts: &TopicStarts,
     ) -> Result<(), Failure> {
         let Self { settings, store, monitor, retry, .. } = *self;
         if settings.options.requires_offsets {
@@ -355,14 +338,16 @@ impl<S: Store> StartupChecks<'_, S> {
 
         retry.database(|| register_missing_topics(settings, store, identity, unknown, targets)).await?;
 
-        // A claim would hold these topics back, because it does not examine their tables.
+        // A claim does not register a topic that starts over.
         let registrar = TopicRegistrar { settings, store, monitor, identity, targets };
-        for topic in without_offsets.keys() {
+        for (topic, start) in topic_starts {
+            let Decision::StartOver(policy) = start.decision else { continue };
             tracing::warn!(
-                "topic {topic}: Kafka has mirrored offsets, but none are stored. Starting over from earliest, \
-                 because its tables are empty or a repeated record changes nothing"
+                "topic {topic}: the sink has read it before, but no offsets are stored. Starting over from \
+                 {policy}, because its targets are empty. Records that Kafka has deleted cannot be written \
+                 again"
             );
-            retry.database(|| registrar.topics(std::slice::from_ref(topic))).await?;
+            retry.database(|| registrar.topics(std::slice::from_ref(topic), policy)).await?;
         }
         retry.database(|| registrar.matches(self.selection, matched)).await
     }

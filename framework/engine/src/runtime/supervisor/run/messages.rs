@@ -256,10 +256,8 @@ impl<S: Store> Supervisor<S> {
         }
 
         tracing::warn!(
-            "{}: the target has lost its data and offsets, and with them any pauses and dead letters. Starting \
-             over from {}; records that Kafka has deleted cannot be written again",
-            self.settings.name,
-            self.settings.start
+            "{}: the target has lost its data and offsets, and with them any pauses and dead letters",
+            self.settings.name
         );
         for topic in self.topics.subscription().topics() {
             emit::rewound(&self.settings.group, &topic);

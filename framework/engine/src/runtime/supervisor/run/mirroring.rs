@@ -29,8 +29,8 @@ impl<S: Store> OffsetMirror<S> {
                 // yet.
                 PartitionState::Claiming => None,
                 // If the log was truncated or recreated, a consumer that continued from this offset would
-                // skip records.
-                PartitionState::Halted(halt) if !halt.in_place => None,
+                // skip records. The offset of a program that is ahead must stay as evidence.
+                PartitionState::Halted(halt) if !halt.in_place || halt.read_to.is_some() => None,
                 _ => partition.stored,
             };
             self.offsets.set(place, offset);

@@ -37,10 +37,10 @@ use crate::runtime::supervisor::claimer::{
 use crate::runtime::supervisor::expiry::EventIdExpiry;
 use crate::runtime::supervisor::foreign_members::ForeignMemberWatcher;
 use crate::runtime::supervisor::live::LiveSink;
-use crate::runtime::supervisor::lost_offsets::LostOffsetsGuard;
 use crate::runtime::supervisor::new_topics::NewTopicWatcher;
-use crate::runtime::supervisor::preflight::{StartupCheckReport, empty_target_check};
+use crate::runtime::supervisor::preflight::StartupCheckReport;
 use crate::runtime::supervisor::refused_topics::RefusedTopicWatcher;
+use crate::runtime::supervisor::start_decision::StartGuard;
 use crate::runtime::supervisor::state::PartitionMachine;
 use crate::runtime::supervisor::status_logger::StatusLogger;
 use crate::runtime::supervisor::table_owners::TableConflictWatcher;
@@ -89,7 +89,7 @@ impl<S: Store> Session<S> {
         let properties = initial_settings.properties().map_err(Failure::fatal)?;
         let consumer_settings = inputs.consumer_settings(full_settings, &topics, &properties);
         let client = inputs.client_watchers(&consumer_settings, &properties, &task_sender);
-        let mirror = initial_settings.mirror_offsets.then(kafka::MirroredOffsets::default);
+        let mirror = checked.handover.mirrored_group().map(|_| kafka::MirroredOffsets::default());
         let shared_membership = store.seat();
         let (consumer, queues) = kafka::start_with_membership_and_mirror(
             &consumer_settings,
@@ -277,10 +277,14 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             on_expired: settings.on_expired,
             topics: settings.selection()?,
             subscription: subscription.clone(),
-            mirror: checked.handover.mirrored_group.clone(),
             claimed_topics: checked.claimed_topics.clone(),
-            lost_offsets: LostOffsetsGuard::new(settings, &**store, &checked.handover)?,
-            empty_target_check: empty_target_check::<S, K>(settings, store, target_config, subscription),
+            starts: StartGuard::new::<S, K>(
+                settings,
+                store,
+                target_config,
+                &checked.monitor,
+                &checked.handover,
+            )?,
             topics_without_id: checked.topics_without_id.clone(),
             lock_waits: LockWaitPermits::default(),
             query_turn: tokio::sync::Mutex::default(),
@@ -313,6 +317,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             store: Arc::clone(store),
             monitor: checked.monitor.clone(),
             group: Arc::clone(&settings.group),
+            mirrored_group: checked.handover.mirrored_group().cloned(),
             live: Arc::clone(live),
             protocol: settings.protocol,
             call_max: settings.call_max(),
@@ -360,9 +365,8 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             watchers.push(spawn(EventIdExpiry::new(dedupe, store, checked).watch(watch_list.clone())));
         }
 
-        // Another program could write the same records from the group that the sink has taken its offsets
-        // from, or from the group that it mirrors them to.
-        if checked.handover.previous_group.is_some() || checked.handover.mirrored_group.is_some() {
+        // The program whose offsets the sink has taken over could return.
+        if checked.handover.previous_group.is_some() {
             watchers.push(spawn(handover::watch(
                 Arc::clone(checked),
                 Arc::clone(store),

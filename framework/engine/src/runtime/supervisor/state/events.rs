@@ -7,7 +7,7 @@ use crate::model::error::BadRecord;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::store::halts::{
-    HaltKind, IF_RENAMED, NeededReset, SKIP_EXPIRED, TOO_MANY_BAD_RECORDS, UNDO_OR_OWN_GROUP,
+    HaltKind, IF_RENAMED, NeededReset, SKIP_EXPIRED, TOO_MANY_BAD_RECORDS, UNDO_OR_OWN_GROUP, WRITE_OVERTAKEN,
 };
 use crate::model::store::{Fence, Refusal, StoredState};
 use crate::runtime::writer::GiveUpReason;
@@ -63,7 +63,7 @@ pub(crate) struct PartitionHalt {
     pub(crate) leader_epoch: Option<i32>,
     /// The offsets whose records are in the target but were truncated from the log.
     pub(crate) gone: Option<Interval>,
-    /// The offset up to which another program has read, if that is the reason for the halt.
+    /// The offset up to which another program has read, if that keeps the partition from running.
     pub(crate) read_to: Option<i64>,
     /// Whether the row belongs to this topic and cluster, and only the name of the sink or its target
     /// differs.
@@ -157,6 +157,15 @@ impl PartitionHalt {
         Self { gone, ..Self::stopped(reason) }
     }
 
+    /// Creates a halt for a partition in which another program has read from offset `ours` to `theirs`.
+    pub(crate) fn overtaken(ours: i64, theirs: i64) -> Self {
+        let reason = format!(
+            "another program in this consumer group has advanced the offset from {ours} to {theirs}. Check \
+             whether the target has those records"
+        );
+        Self { read_to: Some(theirs), ..Self::stopped(reason) }
+    }
+
     /// Creates a halt for a row in the state `paused`. The stored reason shows whether the sink paused the
     /// partition itself or an operator did.
     pub(crate) fn paused(reason: Option<String>) -> Self {
@@ -219,7 +228,12 @@ impl PartitionHalt {
         };
 
         let reset = command_hints::command(format_args!("reset {sink} {place} {options} --reason \"...\""));
-        format!("{purpose}, run: {reset}")
+        if self.read_to.is_none() {
+            return format!("{purpose}, run: {reset}");
+        }
+
+        let keep = format!("reset {sink} {} --to stored --reason \"...\"", place.topic);
+        format!("{purpose}, run: {reset}. {WRITE_OVERTAKEN}, run: {}", command_hints::command(keep))
     }
 
     /// Returns the advice that follows a refused claim in a message.
