@@ -151,7 +151,7 @@ impl Reference {
         }
     }
 
-    /// `skip` and `dead-letters discard` give up a record.
+    /// `skip` and `dead-letters discard` give up a record, and so does the loss of its dead letter.
     pub(crate) fn reject(&mut self, number: usize) {
         self.rejected.insert(number);
         self.excused.insert(number);

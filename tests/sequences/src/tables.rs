@@ -143,6 +143,19 @@ impl Tables {
         }
     }
 
+    pub(crate) async fn drop_internal(&mut self) {
+        self.execute("DROP VIEW oncesink_complete_until").await;
+        self.execute("DROP TABLE kafka_offsets").await;
+        for table in ["topics", "events", "dead_letters", "completeness", "seen", "migrations"] {
+            self.execute(&format!("DROP TABLE IF EXISTS oncesink_{table}")).await;
+        }
+    }
+
+    /// Writes the row of a record, as another consumer of an inserting sink's topic would.
+    pub(crate) async fn insert(&mut self, number: usize) {
+        self.execute(&format!("INSERT INTO {} (n, bucket, amount) VALUES ({number}, 0, 0)", self.name)).await;
+    }
+
     pub(crate) async fn rename(&mut self) {
         let name = format!("{}_v", self.name);
         self.execute(&format!("ALTER TABLE {} RENAME TO {name}", self.name)).await;

@@ -218,7 +218,12 @@ impl Operator<'_> {
         let is_repetition_unavoidable =
             named.is_some_and(|copy| messages.contains(&format!(": {} {HAS_APPEND_TIMES}", copy.name)));
         match command.value("--to") {
-            Some("stored") => !self.has_new_tables,
+            Some("stored") => !self.has_new_tables && self.has_records_of_other_program != Some(true),
+            Some(offset)
+                if offset.parse::<i64>().is_ok() && self.has_records_of_other_program == Some(false) =>
+            {
+                false
+            }
             // This claims that the records are new. Writing them all twice is no way out of a refusal.
             Some("earliest") if command.has("--write-again") && !is_repetition_unavoidable => {
                 self.has_new_tables

@@ -5,6 +5,7 @@
 
 mod advice;
 mod command;
+mod group;
 mod letters;
 mod steps;
 mod time;
@@ -36,6 +37,10 @@ pub(crate) struct Operator<'s> {
     pub(crate) cluster: Cluster,
     /// Whether the tables have been replaced by empty ones since the sink last caught up.
     has_new_tables: bool,
+    /// Whether the sink has ever been configured for the other cluster.
+    pub(crate) has_moved: bool,
+    /// Whether the tables have the records that another program has read, while that program is ahead.
+    has_records_of_other_program: Option<bool>,
     /// Whether the sink cannot catch up until something changes that the sequence does not change.
     pub(crate) is_waiting: bool,
 }
@@ -56,6 +61,8 @@ impl<'s> Operator<'s> {
             random: SeededRandom::new(!scenario.seed),
             cluster: Cluster::A,
             has_new_tables: false,
+            has_moved: false,
+            has_records_of_other_program: None,
             is_waiting: false,
         }
     }

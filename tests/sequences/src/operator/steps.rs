@@ -134,6 +134,7 @@ impl Operator<'_> {
 
     /// Usually runs the manual's command. A careless operator starts the sink, or starts over in a topic.
     async fn continue_in_copy(&mut self, flags: &str) -> Result<Outcome, Failure> {
+        self.has_moved = true;
         let first = match self.random.within(0..10) {
             0 => return self.catch_up().await,
             1 | 2 => {
@@ -162,7 +163,7 @@ impl Operator<'_> {
         Ok(Outcome::Done)
     }
 
-    fn reset_command(&self, places: &str, position: &str) -> Command {
+    pub(super) fn reset_command(&self, places: &str, position: &str) -> Command {
         Command::new(&format!("reset {} {places} --to {position} --reason ...", self.scenario.sink_name()))
     }
 }
