@@ -369,6 +369,7 @@ struct Usage<'s, C> {
     members: &'s BTreeMap<u64, ConnectionDemand>,
     /// The budget, if it gives each group a quota.
     quotas: Option<&'s ConnectionBudget>,
+    has_budget: bool,
     limit: usize,
     rows_max: usize,
     /// Whether a slot may be added before another login has finished.
@@ -404,6 +405,7 @@ impl<'s, C> Usage<'s, C> {
         Self {
             members: &slots.members,
             quotas: budget.filter(|budget| !budget.is_limited()),
+            has_budget: budget.is_some(),
             limit,
             rows_max: limit - budget.map_or(0, ConnectionBudget::reserved),
             may_grow: rows.len() + others.len() < slots.assured || logins < slots.logins_max,
@@ -493,8 +495,11 @@ impl<'s, C> Usage<'s, C> {
     }
 
     /// Replaces the idle connection of an earlier claim, so that a series of claims does not fill the budget.
+    /// Without a budget, it replaces any idle one. Nothing else would limit a command that alternates between
+    /// changes and queries, because each query takes over the connection of the change before it.
     fn slot_for_control(&self) -> Option<Grant<u64>> {
-        let earlier = idle(&self.others).find(|(_, slot, _)| slot.request.purpose == Purpose::Control);
+        let earlier = idle(&self.others)
+            .find(|(_, slot, _)| !self.has_budget || slot.request.purpose == Purpose::Control);
         earlier.map(|(id, ..)| Grant::Replace(id)).or_else(|| self.new_slot())
     }
 

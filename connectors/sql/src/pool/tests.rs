@@ -215,3 +215,15 @@ fn random_requests_stay_within_the_budget_and_are_all_granted() {
         assert_eq!(granted, 100, "seed {seed}");
     }
 }
+
+#[test]
+fn a_command_that_alternates_between_changes_and_queries_keeps_one_connection() {
+    let mut server = Server::new(&[0], None);
+    let mut opened = 0;
+    for purpose in [Purpose::Query, Purpose::Control].repeat(10) {
+        let id = server.request(0, purpose, "app");
+        opened += usize::from(server.grants() == [(id, Grant::Open)]);
+        server.park(id);
+    }
+    assert_eq!(opened, 1);
+}
