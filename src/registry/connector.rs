@@ -38,7 +38,8 @@ pub(crate) struct InspectedTargets {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Repetition {
     Harmless,
-    /// See [`Sink::can_duplicate`]. It is assumed of a handler and of a missing connector.
+    /// See [`Sink::can_duplicate`]. It is assumed of a handler, of a missing connector and of unknown
+    /// triggers.
     Harmful,
     /// Only [`Sink::holds_rows`] can tell, if the custom sink implements it.
     Unknown,
@@ -116,6 +117,14 @@ pub(crate) trait AnyConnector: Send + Sync {
     /// Returns whether the target of a topic has rows that would be duplicated if the topic were read again.
     /// The check runs in a transaction that is rolled back.
     async fn holds_rows(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError>;
+
+    /// Returns the names of the triggers that would fire again for existing rows if a topic were read again.
+    async fn refired_triggers(
+        &self,
+        sink: &SinkSection,
+        topic: &str,
+        who: &str,
+    ) -> Result<Vec<String>, SinkError>;
 
     /// Returns whether it is certain that writing a topic from its beginning applies no record twice.
     async fn can_start_over(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError>;
@@ -278,7 +287,11 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         let sharing = if K::IS_BUILT_IN { store.session_sharing() } else { SessionSharing::Writer };
 
         let is_handler = self.config.is_some();
-        let repetition = if is_handler || topics.iter().any(|topic| opened.can_duplicate(topic)) {
+        let does_harm = |topic: &Arc<str>| {
+            opened.can_duplicate(topic)
+                || opened.target_tables(topic).iter().any(|table| table.repeats_triggers)
+        };
+        let repetition = if is_handler || topics.iter().any(does_harm) {
             Repetition::Harmful
         } else if K::IS_BUILT_IN {
             Repetition::Harmless
@@ -310,6 +323,22 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         };
         store.rollback(tx).await;
         holds
+    }
+
+    async fn refired_triggers(
+        &self,
+        sink: &SinkSection,
+        topic: &str,
+        who: &str,
+    ) -> Result<Vec<String>, SinkError> {
+        if !K::IS_BUILT_IN || sink.target.lacks_connector() {
+            return Ok(Vec::new());
+        }
+
+        let (store, mut tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
+        let names = opened.refired_triggers(&mut tx, topic).await;
+        store.rollback(tx).await;
+        names
     }
 
     async fn can_start_over(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError> {

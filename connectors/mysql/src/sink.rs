@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::Database;
+use oncesink_sql::internal::dialect::WrittenTable;
 use oncesink_sql::internal::offline::TableFactory;
 use oncesink_sql::internal::sink;
 use oncesink_sql::plan::{Config, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings};
@@ -66,6 +67,10 @@ impl Database for Mysql {
         tx.sql().stop_sharing_sessions();
         let table = custom_sql::prepare(tx, statement).await?;
         catalog::with_time_zone(tx, table).await
+    }
+
+    async fn check_written_table(tx: &mut Tx, table: &WrittenTable) -> Result<Option<String>, SinkError> {
+        catalog::check_written_table(tx, table).await
     }
 
     async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {

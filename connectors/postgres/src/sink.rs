@@ -4,6 +4,7 @@
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::Database;
+use oncesink_sql::internal::dialect::WrittenTable;
 use oncesink_sql::internal::offline::TableFactory;
 use oncesink_sql::internal::sink;
 use oncesink_sql::plan::{Config, Mode, RecordPosition, TableMappingSection, TableName, TopicMappings};
@@ -81,6 +82,10 @@ impl Database for Postgres {
         catalog::with_time_zone(tx, table).await
     }
 
+    async fn check_written_table(tx: &mut Tx, table: &WrittenTable) -> Result<Option<String>, SinkError> {
+        catalog::check_written_table(tx, table).await
+    }
+
     /// Returns the offset rows of all consumer groups.
     async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {
         let query =
@@ -102,13 +107,14 @@ impl Database for Postgres {
         let has_rows = sqlx::query_scalar(AssertSqlSafe(query)).persistent(false).fetch_one(tx.sql()).await;
         let has_rows: bool = has_rows.map_err(Failure::from)?;
 
-        if !has_rows && table.row_security {
+        if !has_rows && catalog::may_hide_rows(tx, table).await? {
             tracing::warn!(
-                "{}.{} looks empty, but row-level security may hide its rows. If it already has the rows of the \
-                 records that the sink will read, they are written a second time",
+                "{}.{} counts as filled, because row-level security may hide its rows. It counts as empty only \
+                 if its size is zero, or if a SELECT policy of true shows all rows to the role",
                 table.schema,
                 table.name
             );
+            return Ok(true);
         }
         Ok(has_rows)
     }

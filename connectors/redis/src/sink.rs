@@ -171,6 +171,20 @@ impl Sink<EntryStore<Redis>> for RedisSink {
         Touches::of_rows(overwritten, added_to, false)
     }
 
+    fn letter_touches(&self, letter: &Record<'_>) -> Touches {
+        match self.touches(letter) {
+            Touches::Unknown => Touches::Unreadable(None),
+            touches => touches,
+        }
+    }
+
+    fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
+        self.extractor.has_key_only_in_value(record, |section| {
+            let OperationMapping { key, member, .. } = &self.mappings(record.topic())[section];
+            key.placeholders.iter().chain(&member.placeholders).map(|placeholder| placeholder.value).collect()
+        })
+    }
+
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
         self.encode_batch(batch).map(Encoded::new)
     }

@@ -215,6 +215,16 @@ impl Extractor {
         Ok(())
     }
 
+    /// Returns whether a value that identifies what a record writes comes from the record's value, and is not
+    /// in its Kafka key. `identifying` returns the indices of those values for the section with an index.
+    pub fn has_key_only_in_value(
+        &self,
+        record: &Record<'_>,
+        identifying: impl Fn(usize) -> Vec<usize>,
+    ) -> bool {
+        self.0.has_row_key_only_in_value(record, |step| identifying(step.section))
+    }
+
     /// Passes the rows of a topic's records to `consumer`. Fails if the topic has not been added.
     pub fn read<'r>(
         &self,

@@ -42,13 +42,14 @@ pub mod dialect {
     pub use crate::dialect::sqlite::SQLITE;
     pub use crate::dialect::tokens::{LexicalRules, SqlToken, SqlTokenKind};
     pub use crate::dialect::types::{ColumnType, TypeRules, decimal_size};
+    pub use crate::dialect::writes::WrittenTable;
     pub use crate::dialect::{Capabilities, SqlDialect, TextFunctions};
 }
 
 /// What a connector needs for replica mode.
 pub mod replica {
     pub use crate::replica::is_configured;
-    pub use crate::table::object::{SqlCommand, TableObject};
+    pub use crate::table::object::{SqlCommand, TableObject, require_policies};
 }
 
 /// What a connector needs for the time zone of its sessions.

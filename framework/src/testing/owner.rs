@@ -153,6 +153,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
             sink: None,
             took: PhaseDurations::default(),
             inbox: None,
+            swaps: None,
         };
         Box::pin(attempt.run(self.connection.take()))
     }

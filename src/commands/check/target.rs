@@ -223,11 +223,7 @@ fn describe_server(store: &StoreCheckReport, targets: &[TopicTarget]) -> String 
 }
 
 fn table_finding(warning: TableWarning) -> CheckFinding {
-    if warning.fails_check {
-        CheckFinding::new("table", warning.table, Err(warning.message))
-    } else {
-        CheckFinding::new("table", warning.table, Ok(warning.message)).warning_if(!warning.is_note)
-    }
+    CheckFinding::new("table", warning.table, Ok(warning.message)).warning_if(!warning.is_note)
 }
 
 /// Describes the partitions that wait for an operator. The text is empty, or begins with a semicolon.

@@ -9,7 +9,8 @@ use oncesink::TopicPartition;
 use oncesink::command_hints::command;
 use oncesink::internal::command_hints::quoted;
 use oncesink::letters::{AcceptedRisks, NotReplayedReason, ReplayReport};
-use serde_json::{Value, json};
+use serde::{Serialize, Serializer};
+use serde_json::json;
 
 use super::SelectedDeadLetters;
 use crate::commands::{operator_name, sink_error, store_result};
@@ -18,6 +19,33 @@ use crate::progress::ProgressReporter;
 
 /// How many dead letters the text output names for each reason that prevents a replay.
 const LISTED_MAX: usize = 5;
+
+#[derive(Serialize)]
+struct ReplayJson<'r> {
+    sink: &'r str,
+    replayed: usize,
+    left: LeftJson<'r>,
+}
+
+/// The dead letters that were left. Their objects are built one at a time, and only if they are printed.
+struct LeftJson<'r> {
+    sink: &'r str,
+    report: &'r ReplayReport,
+}
+
+impl Serialize for LeftJson<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(self.report.left.iter().map(|((place, offset), obstacle)| {
+            json!({
+                "topic": &*place.topic,
+                "partition": place.partition,
+                "offset": offset,
+                "obstacle": obstacle.code(),
+                "message": message(self.sink, place, obstacle),
+            })
+        }))
+    }
+}
 
 impl SelectedDeadLetters<'_> {
     pub(super) async fn replay(&self, risks: AcceptedRisks) -> Result<Exit, CliError> {
@@ -45,16 +73,8 @@ impl SelectedDeadLetters<'_> {
             return Err(CliError::new(Exit::Fatal, message));
         }
 
-        let left = report.left.iter().map(|((place, offset), obstacle)| {
-            json!({
-                "topic": &*place.topic,
-                "partition": place.partition,
-                "offset": offset,
-                "obstacle": obstacle.code(),
-                "message": message(&sink.name, place, obstacle),
-            })
-        });
-        let object = json!({ "sink": sink.name, "replayed": replayed, "left": left.collect::<Value>() });
+        let object =
+            ReplayJson { sink: &sink.name, replayed, left: LeftJson { sink: &sink.name, report: &report } };
         context.output.print(&object, &text(&sink.name, &report, self.advice(&report, risks)))?;
 
         Ok(match (replayed, report.left.len()) {
@@ -66,9 +86,13 @@ impl SelectedDeadLetters<'_> {
 
     /// Returns how to write the selected dead letters whose order is in doubt, if there are any.
     fn advice(&self, report: &ReplayReport, risks: AcceptedRisks) -> Option<String> {
-        use NotReplayedReason::{LogGone, MaybeSuperseded};
+        use NotReplayedReason::{LogGone, MaybeCompacted, MaybeSuperseded};
 
-        if !report.left.values().any(|obstacle| matches!(obstacle, LogGone | MaybeSuperseded(_))) {
+        if !report
+            .left
+            .values()
+            .any(|obstacle| matches!(obstacle, LogGone | MaybeSuperseded(_) | MaybeCompacted(_)))
+        {
             return None;
         }
 

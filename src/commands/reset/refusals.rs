@@ -100,20 +100,30 @@ pub(super) async fn refuse_duplicates(
 
         let again = planned.count_duplicates(&stored.rows, trusts_operator);
         let topic = &planned.place.topic;
-        if again == 0 || !holds_rows(context, sink, topic).await? {
+        if again == 0 {
             continue;
         }
+        let Some(repeated) = repeated_effect(context, sink, topic).await? else { continue };
 
         let table = StoredSinkName::without_name(&planned.topic.target, &sink.name);
         let rows = if sink.target.cluster().is_some() { "records" } else { "rows" };
         let finding = if planned.topic.target.is_empty() {
             "this program cannot check the target, because it has no connector of that kind".to_owned()
+        } else if let RepeatedEffect::Triggers(names) = &repeated {
+            format!(
+                "{table} already contains rows, for which triggers would fire again ({})",
+                names.join(", ")
+            )
         } else if planned.infers_rows {
             format!("they may have been applied to {table} already")
         } else {
             format!("{table} already contains {rows}")
         };
-        let advice = if stored.has_topic(topic) {
+        let advice = if stored.has_topic(topic) && matches!(repeated, RepeatedEffect::Triggers(_)) {
+            "Without a reset, the sink continues from its stored offsets. To repeat whatever the triggers did \
+             for those records, add --write-again"
+                .to_owned()
+        } else if stored.has_topic(topic) {
             advice_for_rereading(context, sink, topic).await
         } else if stored.foreign().next().is_none() {
             format!(
@@ -159,13 +169,37 @@ async fn advice_for_rereading(context: &CommandContext, sink: &SinkSection, topi
     )
 }
 
+/// What would happen a second time if a topic were read again.
+enum RepeatedEffect {
+    Rows,
+    /// The rows would stay the same, but these triggers would fire.
+    Triggers(Vec<String>),
+}
+
+/// Returns whether the target of a topic has rows for which reading the topic again would repeat an effect.
 pub(super) async fn holds_rows(
     context: &CommandContext,
     sink: &SinkSection,
     topic: &str,
 ) -> Result<bool, CliError> {
-    let holds = context.registry.connector(sink)?.holds_rows(sink, topic, &operator_name()).await;
-    holds.map_err(|error| {
+    Ok(repeated_effect(context, sink, topic).await?.is_some())
+}
+
+async fn repeated_effect(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+) -> Result<Option<RepeatedEffect>, CliError> {
+    let (connector, who) = (context.registry.connector(sink)?, operator_name());
+    let effect = async {
+        if connector.holds_rows(sink, topic, &who).await? {
+            return Ok(Some(RepeatedEffect::Rows));
+        }
+        let triggers = connector.refired_triggers(sink, topic, &who).await?;
+        Ok((!triggers.is_empty()).then_some(RepeatedEffect::Triggers(triggers)))
+    };
+
+    effect.await.map_err(|error: oncesink::SinkError| {
         CliError::preflight(format!(
             "sink {}: could not check whether the table for topic {topic} contains rows that this reset \
              would write again: {error}. To reset without that check, which can duplicate rows, add \

@@ -363,7 +363,14 @@ impl Reference {
                 let may_have_effect = has_effect(other) || !self.rejected.contains(&other.number);
                 self.sink.has_upserts() && (is_repeated || (other.number > record.number && may_have_effect))
             }),
-            // The only records with an unknown effect are those that a reset has jumped over.
+            // The key of a total is only in the value, so any record that compaction has removed may share
+            // it.
+            "maybe_superseded"
+                if self.sink.has_totals() && log.is_compacted_after(letter.partition, letter.offset) =>
+            {
+                true
+            }
+            // The only other records with an unknown effect are those that a reset has jumped over.
             "maybe_superseded" => later.map(|entry| entry.record).any(|other| {
                 let is_jumped_over =
                     self.excused.contains(&other.number) && !self.rejected.contains(&other.number);

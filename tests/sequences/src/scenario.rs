@@ -25,6 +25,10 @@ impl SinkKind {
     pub(crate) fn has_upserts(self) -> bool {
         matches!(self, Self::Upserts | Self::UpsertsAndTotals)
     }
+
+    pub(crate) fn has_totals(self) -> bool {
+        matches!(self, Self::Totals | Self::UpsertsAndTotals)
+    }
 }
 
 pub(crate) struct Scenario {

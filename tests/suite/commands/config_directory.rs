@@ -114,28 +114,40 @@ async fn import_writes_no_file_that_conflicts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn check_and_run_warn_about_a_copy_of_a_sink() {
+async fn check_and_run_refuse_a_copy_of_a_sink_that_would_duplicate_rows() {
     let pipeline = TestPipeline::new("copy", 1).await;
     let (topic, directory) = (&pipeline.topic, tempfile::tempdir().unwrap());
-    pipeline.schema.execute("CREATE TABLE first (id int); CREATE TABLE second (id int)").await;
-    let write_sink = |name: &str, table: &str| {
+    let tables =
+        "CREATE TABLE first (id int); CREATE TABLE second (id int); CREATE TABLE keyed (id int PRIMARY KEY)";
+    pipeline.schema.execute(tables).await;
+    pipeline.kafka.produce(topic, [oncesink_test_support::kafka::Record::to(0).value(r#"{"id":1}"#)]).await;
+    let write_sink = |name: &str, topics: &str, options: &str| {
         let text = format!(
-            "kafka.brokers = {:?}\n[sinks.{name}]\ntopics = [{topic:?}]\ngroup = '{topic}_{name}'\n\
-             target = {{ kind = 'postgres', url = {:?} }}\ntable.table = {table:?}",
+            "kafka.brokers = {:?}\nhttp.listen = '127.0.0.1:0'\n[sinks.{name}]\ntopics = [{topics:?}]\n\
+             group = '{topic}_{name}'\ntarget = {{ kind = 'postgres', url = {:?} }}\n{options}",
             pipeline.brokers, pipeline.url
         );
         fs::write(directory.path().join(format!("{name}.toml")), text).unwrap();
     };
-    write_sink("a", "first");
 
-    for (table, is_copy) in [("second", false), ("first", true)] {
-        write_sink("b", table);
-        let checked = run(directory.path(), &["check"]).await.assert_success();
-        assert_eq!(checked.contains("the sinks a and b both write"), is_copy, "{checked}");
+    let (insert, accepting) = ("table.table = 'first'", "table.table = 'first'\ninto_rows = 'accept'");
+    let upsert = "table = { table = 'keyed', mode = 'upsert', key_from = 'value', delete = 'none' }";
+    for (a, b, code) in [
+        (insert, "table.table = 'second'", 0),
+        (upsert, upsert, 0),
+        (accepting, accepting, 0),
+        (accepting, insert, 3),
+        (insert, insert, 3),
+    ] {
+        write_sink("a", topic, a);
+        write_sink("b", topic, b);
+        let checked = run(directory.path(), &["check"]).await;
+        assert_eq!(checked.code, code, "{a} {b}: {}", checked.out);
     }
 
-    let ran = run(directory.path(), &["run", "--until-end"]).await;
-    assert!(ran.err.contains("each record is written twice"), "{}", ran.err);
+    write_sink("b", &format!("^{topic}$"), insert);
+    run(directory.path(), &["run", "--until-end"]).await.assert_failure(3, "each record is written twice");
+    assert_eq!(pipeline.schema.count("first").await, 0);
 }
 
 #[tokio::test]

@@ -79,8 +79,8 @@ async fn a_policy_counts_only_if_it_can_allow_a_row_for_the_role() {
     assert_eq!(missing_policies(&pipeline).await, "DELETE");
 
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).key("1").value(r#"{"n":1}"#)]).await;
-    pipeline.cli("run --until-end").await.assert_failure(0, "has no DELETE policy");
-    assert_eq!(pipeline.schema.count("t").await, 1);
+    pipeline.cli("run --until-end").await.assert_failure(3, "has no DELETE policy");
+    assert_eq!(pipeline.schema.count("t").await, 0);
 
     pipeline.schema.execute(&format!("ALTER ROLE {role} BYPASSRLS")).await;
     assert_eq!(missing_policies(&pipeline).await, "");

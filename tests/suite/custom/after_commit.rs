@@ -42,7 +42,9 @@ async fn work_runs_once_for_each_committed_call_and_for_a_replay() {
     assert_eq!(sorted(&done), Vec::from_iter((0..40).filter(|id| id % 10 != 7)));
 
     bank.pipeline.schema.execute("UPDATE accounts SET cents = 4000").await;
-    consumer.replay(&Default::default(), Default::default()).await.unwrap();
+    let mut risks = oncesink::letters::AcceptedRisks::default();
+    (risks.force, risks.except_superseded) = (true, true);
+    consumer.replay(&Default::default(), risks).await.unwrap();
     assert_eq!(sorted(&done), Vec::from_iter(0..40));
 }
 

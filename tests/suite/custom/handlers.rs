@@ -30,6 +30,12 @@ async fn bad_records_become_dead_letters_and_are_replayed_through_the_handler<P:
 
     bank.pipeline.schema.execute("UPDATE accounts SET cents = 70").await;
     let report = consumer.replay(&DeadLetterFilter::default(), AcceptedRisks::default()).await.unwrap();
+    let codes = Vec::from_iter(report.left.values().map(|obstacle| obstacle.code()));
+    assert_eq!(codes, ["maybe_superseded"; 3], "the records have no keys, and a later one was written");
+
+    let mut risks = AcceptedRisks::default();
+    (risks.force, risks.except_superseded) = (true, true);
+    let report = consumer.replay(&DeadLetterFilter::default(), risks).await.unwrap();
     assert_eq!((report.replayed, report.left.len()), (1, 2), "{report:?}");
     assert_eq!((bank.balance(0).await, bank.payments().await), (20, 3));
 }

@@ -64,7 +64,7 @@ async fn dead_letters_stay_pending_after_a_procedure_has_committed_in_a_replay()
 
     define(&pipeline, "n = 4", "COMMIT;").await;
     for _ in 0..2 {
-        assert_ne!(pipeline.cli("dead-letters replay").await.code, 0);
+        assert_ne!(pipeline.cli("dead-letters replay --force --except-superseded").await.code, 0);
     }
     running.wait_for_line(|line| line.text.contains("stopped: custom code"), TIMEOUT).await;
     assert_applied_once(&pipeline, 18).await;
@@ -77,7 +77,7 @@ async fn dead_letters_stay_pending_after_a_procedure_has_committed_in_a_replay()
         .execute("UPDATE oncesink_dead_letters SET status = 'discarded' WHERE record_offset = 3")
         .await;
     pipeline.cli("reset @/0 --to 20 --expect 20 --reason test").await.assert_success();
-    pipeline.cli("dead-letters replay").await.assert_success();
+    pipeline.cli("dead-letters replay --force --except-superseded").await.assert_success();
     assert_applied_once(&pipeline, 20).await;
 }
 

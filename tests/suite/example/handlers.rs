@@ -98,7 +98,7 @@ async fn the_service_reports_its_lag_and_has_the_operator_commands() {
     assert_eq!(http.scrape().await.sum("oncesink_partition_state", &[("topic", "payments")]), 1.0);
 
     schema.execute("UPDATE accounts SET cents = cents + 100").await;
-    assert!(command("dead-letters replay payments").await.contains("1 replayed"));
+    assert!(command("dead-letters replay payments --force --except-superseded").await.contains("1 replayed"));
     assert!(command("status").await.contains("payments/0"));
     assert!(command("check").await.contains("exactly once"));
     let balances = || async {

@@ -278,6 +278,7 @@ impl<S: Store, K: Sink<S, Config = Mappings>> Connector for Claimed<S, K> {
             gate: Arc::default(),
             policy: OnBadRecord::DeadLetter,
             inbox: None,
+            swaps: None,
             must_reopen_sink: reread,
             call_max: Duration::from_secs(300),
             next_sink_number: 0,

@@ -36,9 +36,13 @@ pub(crate) use charset::{Collation, trimmed};
 #[cfg(feature = "testing")]
 pub(crate) use kind::{CatalogColumnType, NAMES};
 pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
+pub(crate) use nontransactional::check_written_table;
 pub(crate) use objects::{hidden_triggers, read_objects, wasted_ids};
 pub(crate) use procedures::committing_procedures;
-pub(crate) use read::{RequiredOperations, definition_commands, definition_in, free_table_name, read};
+pub(crate) use read::{
+    RequiredOperations, creation_command, creation_in, definition_commands, definition_in, free_table_name,
+    read,
+};
 pub(crate) use time_zone::with_time_zone;
 pub(crate) use triggers::{CatalogTrigger, runs_user_code};
 pub(crate) use unique::UniqueIndex;
@@ -82,6 +86,8 @@ pub struct Table {
     pub(crate) copyable_id: Option<usize>,
     /// The output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter.
     pub(crate) definition: String,
+    /// The time at which the table was created. It tells the table from an identical one that takes its name.
+    pub(crate) created: Option<i64>,
     /// For each column, whether a statement can write DEFAULT or keep the stored value for a row that omits
     /// the column. Rows with different columns can then share a statement.
     pub(crate) omissions: omissions::Omissions,

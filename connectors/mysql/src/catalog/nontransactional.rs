@@ -1,14 +1,14 @@
-//! Detects triggers that write to non-transactional tables. A MyISAM, Aria or MEMORY table keeps the writes
-//! of a rolled-back transaction, so a retry would duplicate them.
+//! Detects triggers and custom statements that write to non-transactional tables. A MyISAM, Aria or MEMORY
+//! table keeps the writes of a rolled-back transaction, so a retry would duplicate them.
 //!
-//! Invariant: a table is rejected only if the text of a trigger names a written table whose engine has no
-//! transactions. The store detects the remaining cases at the first rollback. These are writes in a function,
+//! Invariant: code is rejected only if its text names a written table whose engine has no transactions.
+//! The store detects the remaining cases at the first rollback. These are writes in a function,
 //! in a prepared statement, or in an object that our account cannot see.
 
 use std::collections::HashSet;
 
 use oncesink_engine::{Failure, SinkError};
-use oncesink_sql::internal::dialect::{MYSQL, SqlToken, SqlTokenKind};
+use oncesink_sql::internal::dialect::{MYSQL, SqlToken, SqlTokenKind, WrittenTable};
 use oncesink_sql::plan;
 use sqlx::Row;
 
@@ -22,6 +22,9 @@ const ENGINE: &str = "
       FROM information_schema.TABLES AS t
       JOIN information_schema.ENGINES AS e ON e.ENGINE = t.ENGINE
      WHERE t.TABLE_SCHEMA = ? AND t.TABLE_NAME = ? AND t.TABLE_TYPE = 'BASE TABLE' AND e.TRANSACTIONS = 'NO'";
+
+const HAS_COLUMN: &str =
+    "SELECT 1 FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND COLUMN_NAME = ?";
 
 /// The operation that a statement performs on a table or procedure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -102,6 +105,45 @@ pub(super) async fn refuse_nontransactional_writes(
         }
     }
     Ok(())
+}
+
+/// Checks a table that a custom statement may write. Returns the name that messages use for it, or `None` if
+/// the statement only reads it.
+///
+/// # Errors
+/// Returns a `Fatal` failure if the table has no transactions.
+pub(crate) async fn check_written_table(
+    tx: &mut Tx,
+    table: &WrittenTable,
+) -> Result<Option<String>, SinkError> {
+    let name = &table.name;
+    let schema = match &table.schema {
+        Some(schema) => schema.clone(),
+        None => current_database(tx).await?,
+    };
+
+    let mut is_written = table.deciding_columns.is_empty();
+    for column in &table.deciding_columns {
+        let query = sqlx::query(HAS_COLUMN).bind(&schema).bind(name).bind(column);
+        is_written |= query.fetch_optional(tx.sql()).await?.is_some();
+    }
+
+    if is_written && let Some(engine) = nontransactional_engine(tx, &schema, name).await? {
+        return Err(Failure::fatal(format!(
+            "table {schema}.{name} uses {engine}, so the rows that sql writes to it are not committed and \
+             rolled back together with the offsets. Run: ALTER TABLE {}.{} ENGINE = InnoDB",
+            quote::identifier(&schema),
+            quote::identifier(name),
+        ))
+        .into());
+    }
+    Ok(is_written.then(|| format!("{schema}.{name}")))
+}
+
+/// Returns the database in which unqualified names are looked up, or an empty string if there is none.
+pub(super) async fn current_database(tx: &mut Tx) -> Result<String, sqlx::Error> {
+    let query = sqlx::query_scalar("SELECT CONVERT(IFNULL(DATABASE(), '') USING utf8mb4)");
+    query.persistent(false).fetch_one(tx.sql()).await
 }
 
 fn refusal(table: &Table, trigger: &str, schema: &str, name: &str, engine: &str) -> SinkError {

@@ -24,10 +24,7 @@ pub(crate) async fn committing_procedures(tx: &mut Tx, sql: &str) -> Result<Vec<
     while let Some((schema, name)) = next.pop() {
         let schema = match schema {
             Some(schema) => schema,
-            None => {
-                let query = sqlx::query_scalar("SELECT CONVERT(IFNULL(DATABASE(), '') USING utf8mb4)");
-                query.persistent(false).fetch_one(tx.sql()).await?
-            }
+            None => super::nontransactional::current_database(tx).await?,
         };
         let qualified = format!("{schema}.{name}");
         if !seen.insert(qualified.clone()) {

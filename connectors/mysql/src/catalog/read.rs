@@ -151,6 +151,7 @@ pub(crate) async fn read(
     table.definition =
         definition(tx, &table).await.map_err(|error| undefined(&table, &session.account, error))?;
     refuse_shadow(&table)?;
+    table.created = creation_in(&tx.run(&[creation_command(&table)]).await.all()?[0])?;
     table.triggers = CatalogTrigger::read_all(tx, &table).await?;
 
     let rows = sqlx::query(COLUMNS).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await?;
@@ -226,6 +227,21 @@ pub(crate) fn definition_commands<'v>(table: &Table) -> [Command<'v>; 2] {
 pub(crate) fn definition_in(replies: &[Reply]) -> Result<String, sqlx::Error> {
     let row = replies.last().and_then(|reply| reply.rows.first()).ok_or(sqlx::Error::RowNotFound)?;
     Ok(without_counter(row.try_get_unchecked(1)?))
+}
+
+/// Returns the query for the time at which a table was created.
+pub(crate) fn creation_command<'v>(table: &Table) -> Command<'v> {
+    Command::query(format!(
+        "SELECT CAST(UNIX_TIMESTAMP(CREATE_TIME) AS SIGNED) FROM information_schema.TABLES \
+         WHERE TABLE_SCHEMA = _utf8mb4 X'{}' AND TABLE_NAME = _utf8mb4 X'{}'",
+        hex::encode(&table.schema),
+        hex::encode(&table.name)
+    ))
+}
+
+/// Returns the time from the reply to [`creation_command`].
+pub(crate) fn creation_in(reply: &Reply) -> Result<Option<i64>, sqlx::Error> {
+    reply.rows.first().map_or(Ok(None), |row| row.try_get_unchecked(0))
 }
 
 fn without_counter(mut text: String) -> String {

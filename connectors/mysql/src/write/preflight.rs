@@ -52,6 +52,11 @@ pub(super) async fn check<'p>(
         watched.iter().map(|table| Command::query(CatalogTrigger::query(&table.schema, &table.name))),
     );
 
+    // Neither does it show that another table has taken the name.
+    let permanent = Vec::from_iter(tables.iter().filter(|table| !table.is_temporary()));
+    let first_creation = commands.len();
+    commands.extend(permanent.iter().map(|table| catalog::creation_command(table)));
+
     let first_plan = commands.len();
     let mut explained = Vec::new();
     for ((target, operation), step) in longest_key_lists(steps) {
@@ -72,6 +77,11 @@ pub(super) async fn check<'p>(
     }
     for (table, reply) in watched.iter().zip(replies.succeeded.iter().skip(first_triggers)) {
         if !CatalogTrigger::are_unchanged(table.triggers.as_deref().unwrap_or_default(), &reply.rows)? {
+            return Err(altered(table));
+        }
+    }
+    for (table, reply) in permanent.iter().zip(replies.succeeded.iter().skip(first_creation)) {
+        if catalog::creation_in(reply)? != table.created {
             return Err(altered(table));
         }
     }

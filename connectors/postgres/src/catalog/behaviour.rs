@@ -67,7 +67,6 @@ pub(super) async fn read(tx: &mut Tx, table: &mut Table, mut rules: NewRowRules)
     let row = query.fetch_one(tx.sql()).await?;
 
     let behaviour = &mut table.behaviour;
-    behaviour.has_hidden_rows = table.row_security;
     behaviour.parents = row.try_get("parents")?;
     behaviour.checked_columns = POSTGRES.columns_named_in(row.try_get("checked")?, &table.columns);
     behaviour.related_columns = POSTGRES.columns_named_in(row.try_get("related")?, &table.columns);

@@ -13,10 +13,10 @@ use crate::store::Tx;
 pub(crate) static FINGERPRINTS: LazyLock<String> = LazyLock::new(|| query("$1::oid[]"));
 
 /// Computes a fingerprint for each table. It covers everything that the bytes of a COPY depend on. It also
-/// covers whatever could silently lose or reorder rows: being unlogged, rules, triggers, row-level security, and
-/// foreign or unlogged partitions. Tables are looked up by OID, which is indexed. The name is returned too,
-/// because another table may have taken it. A new default or check counts too, since it may call a user's
-/// function. Setting a default rewrites the column's row in `pg_attribute`, and replacing a trigger's
+/// covers whatever could silently lose or reorder rows: being unlogged, rules, triggers, security policies,
+/// and foreign or unlogged partitions. Tables are looked up by OID, which is indexed. The name is returned
+/// too, because another table may have taken it. A new default or check counts too, since it may call a
+/// user's function. Setting a default rewrites the column's row in `pg_attribute`, and replacing a trigger's
 /// function rewrites its row in `pg_proc`. Another partition with the same triggers changes nothing.
 ///
 /// Unique indexes, collations and cascading foreign keys decide which rows a key selects, and in which order
@@ -32,6 +32,9 @@ const QUERY: &str = "
     SELECT n.nspname::text AS schema, c.relname::text AS name,
            c.relkind <> 'r' OR c.relhastriggers OR c.relhasrules OR c.relhassubclass AS may_defer,
            c.oid::text || c.relpersistence::text || row_security_active(c.oid)::text || c.relchecks::text
+               || CASE WHEN c.relrowsecurity THEN
+                      ARRAY(SELECT format('%s %s', p.oid, p.xmin) FROM pg_catalog.pg_policy p WHERE p.polrelid = c.oid ORDER BY 1)::text
+                  ELSE '' END
                || CASE WHEN c.relhasrules THEN
                       (SELECT COALESCE(string_agg(r.oid::text, ',' ORDER BY r.oid), '') FROM pg_catalog.pg_rewrite r WHERE r.ev_class = c.oid)
                   ELSE '' END
@@ -58,7 +61,7 @@ const QUERY: &str = "
       JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
       JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
      WHERE c.oid = t.oid
-     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relhastriggers, c.relkind, c.relispartition, c.relchecks, n.nspname, may_defer) f";
+     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relhastriggers, c.relkind, c.relispartition, c.relchecks, c.relrowsecurity, n.nspname, may_defer) f";
 
 /// Returns the query for the fingerprints of the tables in an array of OIDs.
 pub(super) fn query(tables: &str) -> String {

@@ -12,6 +12,7 @@ mod behaviour;
 mod conflicts;
 pub(crate) mod declared;
 mod fingerprint;
+mod hidden_rows;
 mod identity;
 mod kind;
 mod objects;
@@ -42,6 +43,7 @@ use sqlx::postgres::types::Oid;
 
 pub(crate) use conflicts::{ConflictIndex, find_taken_ids};
 pub(crate) use fingerprint::{FINGERPRINTS, TableFingerprint, fingerprints};
+pub(crate) use hidden_rows::may_hide_rows;
 pub(crate) use identity::check_replica_identity;
 #[cfg(feature = "testing")]
 pub(crate) use kind::BUILT_IN;
@@ -50,7 +52,7 @@ pub(crate) use objects::read_objects;
 pub(crate) use obstacles::add_missing_permissions;
 pub(crate) use omission::omissions;
 pub(crate) use partitions::partitions_of;
-pub(crate) use read::{free_table_name, read};
+pub(crate) use read::{check_written_table, free_table_name, read};
 pub(crate) use requirements::RequiredOperations;
 pub(crate) use sequence::SequenceColumn;
 pub(crate) use syntax::{GeometricShape, MoneyFormat, ServerParsedType, TextSyntax};

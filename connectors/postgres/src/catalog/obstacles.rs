@@ -84,6 +84,10 @@ pub(crate) async fn add_missing_permissions(tx: &mut Tx, table: &mut Table) -> R
     add_wasted_sequences(table);
     add_unusable_sequences(table);
     add_unusable_types(tx, table).await?;
+    add_missing_policies(tx, table).await
+}
+
+pub(super) async fn add_missing_policies(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::Error> {
     if !table.row_security {
         return Ok(());
     }

@@ -7,7 +7,8 @@
 //! rows, and would scan a whole catalog table to join them.
 
 use oncesink_engine::{Failure, SinkError};
-use oncesink_sql::internal::replica::TableObject;
+use oncesink_sql::internal::dialect::WrittenTable;
+use oncesink_sql::internal::replica::{TableObject, require_policies};
 use oncesink_sql::internal::sink::NewRowRules;
 use oncesink_sql::plan::{AcceptedValueKind, Column, TableName};
 use sqlx::postgres::PgRow;
@@ -15,7 +16,7 @@ use sqlx::postgres::types::Oid;
 use sqlx::{AssertSqlSafe, Row};
 
 use super::omission::{self, Omission};
-use super::requirements::{RequiredOperations, check_relation, table_error};
+use super::requirements::{RequiredOperations, check_durability, check_relation, table_error};
 use super::triggers::{self, TRIGGERS, with_user_triggers};
 use super::types::TypeCatalog;
 use super::user_code::{REACHED_TABLES, RUNS_USER_CODE};
@@ -173,6 +174,25 @@ pub(crate) async fn read(
         return Err(table_error(&table, &problem));
     }
     Ok(table)
+}
+
+/// Checks a table that a custom statement writes, and returns the name that messages use for it.
+///
+/// # Errors
+/// Returns a `Fatal` failure if its rows could be lost, or if a policy that the statement needs is missing.
+pub(crate) async fn check_written_table(
+    tx: &mut Tx,
+    written: &WrittenTable,
+) -> Result<Option<String>, SinkError> {
+    let name = TableName { schema: written.schema.clone(), table: written.name.clone() };
+    let Some(relation) = find_relation(tx, &name).await? else { return Ok(None) };
+    let mut table = table_from_relation(&relation, tx.is_replica())?;
+    check_durability(&table, &relation)?;
+
+    let name = oncesink_sql::plan::Table::display(&table);
+    super::obstacles::add_missing_policies(tx, &mut table).await?;
+    require_policies(&name, &table.objects, |command| written.commands.contains(&command))?;
+    Ok(Some(name))
 }
 
 /// Returns the row of [`relation_query`] for a name, or `None` if there is no such relation.

@@ -86,12 +86,33 @@ pub(super) fn check_relation(
     needs: RequiredOperations,
 ) -> Result<(), SinkError> {
     let kind: String = relation.try_get("kind")?;
+
+    let problem = match kind.as_str() {
+        "v" => "is a view; name its underlying table".to_owned(),
+        "m" => "is a materialized view; name a table".to_owned(),
+        _ if !relation.try_get::<bool, _>("may_use_schema")? => {
+            let role: String = relation.try_get("role")?;
+            let schema = quote::identifier(&table.schema);
+            format!(
+                "is in a schema that role {role} may not use. GRANT USAGE ON SCHEMA {schema} TO {}",
+                quote::identifier(&role)
+            )
+        }
+        _ => {
+            check_durability(table, relation)?;
+            return check_rules_and_privileges(table, relation, needs);
+        }
+    };
+    Err(table_error(table, &problem))
+}
+
+/// Rejects a relation whose rows would not commit and survive a crash together with the offsets.
+pub(super) fn check_durability(table: &Table, relation: &PgRow) -> Result<(), SinkError> {
+    let kind: String = relation.try_get("kind")?;
     let persistence: String = relation.try_get("persistence")?;
     let unfit_partition: Option<String> = relation.try_get("unfit_partition")?;
 
     let problem = match (kind.as_str(), persistence.as_str(), unfit_partition) {
-        ("v", _, _) => "is a view; name its underlying table".to_owned(),
-        ("m", _, _) => "is a materialized view; name a table".to_owned(),
         ("f", _, _) => {
             "is a foreign table, so its rows are not written in the same transaction as the offsets; name a \
              table on this server"
@@ -109,15 +130,7 @@ pub(super) fn check_relation(
              offsets remain. ALTER TABLE {partition} SET LOGGED, or detach it if its rows may leave the \
              table"
         ),
-        _ if !relation.try_get::<bool, _>("may_use_schema")? => {
-            let role: String = relation.try_get("role")?;
-            let schema = quote::identifier(&table.schema);
-            format!(
-                "is in a schema that role {role} may not use. GRANT USAGE ON SCHEMA {schema} TO {}",
-                quote::identifier(&role)
-            )
-        }
-        _ => return check_rules_and_privileges(table, relation, needs),
+        _ => return Ok(()),
     };
     Err(table_error(table, &problem))
 }

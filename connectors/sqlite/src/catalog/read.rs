@@ -49,8 +49,9 @@ const CASCADES: &str = "
     SELECT EXISTS (SELECT 1 FROM reached WHERE name = ?1 COLLATE NOCASE)";
 
 /// Lists the definitions of a table with its indexes and triggers, on which our values and statements depend.
+/// The root page tells the table from an identical one that takes its name.
 const FINGERPRINT: &str = "
-    SELECT type || ' ' || name || ' ' || COALESCE(sql, '')
+    SELECT type || ' ' || name || ' ' || rootpage || ' ' || COALESCE(sql, '')
       FROM main.sqlite_schema
      WHERE tbl_name = ?1 COLLATE NOCASE AND type IN ('table', 'index', 'trigger')
      ORDER BY 1";

@@ -190,6 +190,7 @@ impl Config {
         }
         rules::check(&read, &mut problems);
         loops::check(&read, &mut problems);
+        copies::find(&mut read);
         let config = match (kafka, http) {
             (Some(kafka), Some(http)) => Some(Self { kafka, http, sinks: read }),
             _ => None,

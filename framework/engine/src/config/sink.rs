@@ -89,6 +89,8 @@ pub struct SinkSection {
     pub target: TargetSection,
     /// The sections `table`, `tables` and `operations`, for the sinks that accept them.
     pub(crate) tables: ConfigTable,
+    /// The other sinks of the configuration that write alike.
+    pub(crate) copies: Vec<super::copies::SinkCopy>,
     pub(crate) options: SinkOptions,
     pub(crate) places: OptionLocations,
     pub(crate) relay: Option<Box<RelaySection>>,
@@ -287,6 +289,7 @@ pub(crate) fn read(
         dedupe,
         target,
         tables,
+        copies: Vec::new(),
         places: OptionLocations { group: group_at, memory: memory_at, has_memory, batch_bytes: bytes_at },
         options: SinkOptions { batch_interval, connections, requires_offsets },
         relay: None,

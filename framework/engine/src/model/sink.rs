@@ -222,6 +222,17 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Ok(false)
     }
 
+    /// Returns the names of the triggers that would fire again for existing rows if a topic were read again.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`holds_rows`](Sink::holds_rows).
+    #[doc(hidden)]
+    async fn refired_triggers(&self, tx: &mut S::Tx, topic: &str) -> Result<Vec<String>, SinkError> {
+        let _ = (tx, topic);
+        Ok(Vec::new())
+    }
+
     /// Returns the keys by which a topic's records find their rows. A table that is written without a key is
     /// left out, and one that has not been created yet has no keys.
     #[doc(hidden)]
@@ -306,6 +317,21 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     fn touches(&self, record: &Record<'_>) -> Touches {
         let _ = record;
         Touches::Unknown
+    }
+
+    /// Does the same as [`touches`](Sink::touches) for a dead letter, which has never been written. Only the
+    /// current configuration therefore matters, and not what another one may have done with the record.
+    #[doc(hidden)]
+    fn letter_touches(&self, letter: &Record<'_>) -> Touches {
+        self.touches(letter)
+    }
+
+    /// Returns whether the key of a record's row comes from its value, and is not in its Kafka key.
+    /// Compaction can then remove the last record of that row.
+    #[doc(hidden)]
+    fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
+        let _ = record;
+        false
     }
 
     /// Returns the managed tables of a topic, which are those that the sink creates or extends. If there are

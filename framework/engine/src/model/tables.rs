@@ -166,6 +166,8 @@ pub struct TargetTable {
     pub must_start_empty: bool,
     /// Whether writing a record a second time can duplicate its effect.
     pub can_duplicate: bool,
+    /// Whether writing a record a second time fires a trigger with unknown code again.
+    pub repeats_triggers: bool,
     /// What the records can do to the rows.
     pub access: TableAccess,
 }
@@ -174,7 +176,7 @@ impl TargetTable {
     /// Returns a table with these fields, whose rows the sink may change.
     pub fn new(name: String, sql: Option<String>, must_start_empty: bool) -> Self {
         let access = TableAccess::Changes(name.clone());
-        Self { name, sql, must_start_empty, can_duplicate: must_start_empty, access }
+        Self { name, sql, must_start_empty, can_duplicate: must_start_empty, repeats_triggers: false, access }
     }
 }
 
@@ -251,20 +253,13 @@ pub struct TableWarning {
     pub message: String,
     /// Whether the fix is replica mode.
     pub needs_replica_mode: bool,
-    /// Whether some records are certain not to have their effect, so that `check` must fail.
-    pub fails_check: bool,
     /// Whether the message only says how the table is written, and nothing is wrong.
     pub is_note: bool,
 }
 
 impl TableWarning {
     pub fn new(table: &str, message: String, needs_replica_mode: bool) -> Self {
-        Self { table: table.to_owned(), message, needs_replica_mode, fails_check: false, is_note: false }
-    }
-
-    #[must_use]
-    pub fn failing_check(self) -> Self {
-        Self { fails_check: true, ..self }
+        Self { table: table.to_owned(), message, needs_replica_mode, is_note: false }
     }
 
     #[must_use]

@@ -78,6 +78,8 @@ pub struct TableMappingSection {
     pub(crate) creates: bool,
     /// Whether the server requires a primary key in the table that is to be created. This is not an option.
     pub(crate) requires_primary_key: bool,
+    /// The tables that `sql` writes, with the names that messages use. This is not an option.
+    pub(crate) written_tables: Vec<String>,
     /// Whether the table is only compared, so that the role need not be able to write it. This is not an option.
     pub(crate) is_read_only: bool,
     /// Whether `unknown_fields = "add"` is set. It behaves like `"error"` if no column can be added.

@@ -14,6 +14,7 @@ pub(crate) mod postgres;
 pub(crate) mod sqlite;
 pub(crate) mod tokens;
 pub(crate) mod types;
+pub(crate) mod writes;
 
 use self::capability::{Class, OptionalFeature, Support, Target};
 use self::ddl::DdlForms;

@@ -1,32 +1,26 @@
 //! Reports the policies, types and triggers of a table that do not fit the commands of a mapping.
 //!
-//! Invariant: none of them prevents a start, because the sink may still be able to write other records.
+//! Invariant: only a missing policy prevents a start, because the sink would lose changes without an error.
+//! With any other obstacle, it may still be able to write other records.
 
+use oncesink_engine::Failure;
 use oncesink_engine::internal::tables::TableWarning;
 
 use super::mapping::Mapping;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
-use crate::table::object::{SqlCommand, TableObject};
+use crate::table::object::{SqlCommand, TableObject, require_policies};
 
 impl<T: Table> Mapping<T> {
+    /// Fails if row-level security allows no row for a command that the mapping can run.
+    pub(crate) fn require_policies(&self) -> Result<(), Failure> {
+        let is_needed = |command| !self.section.is_read_only() && self.runs(command);
+        require_policies(&self.table.display(), self.table.objects(), is_needed)
+    }
+
     pub(crate) fn obstacles(&self) -> impl Iterator<Item = TableWarning> {
         let warning = |message| TableWarning::new(&self.table.display(), message, false);
         let objects = self.table.objects().iter().filter_map(move |object| match object {
-            TableObject::MissingPolicy { command, role, fix } if self.runs(*command) => {
-                let effect = match command {
-                    SqlCommand::Select => "cannot find any row",
-                    SqlCommand::Insert => "cannot insert any row",
-                    SqlCommand::Update => "cannot update any row",
-                    SqlCommand::Delete => "would delete nothing, and get no error",
-                };
-                let message = format!(
-                    "row-level security is enabled, and role {role} has no {} policy, so the sink {effect}. This \
-                     policy allows all rows. Run: {fix}",
-                    command.keyword()
-                );
-                Some(warning(message).failing_check())
-            }
             TableObject::UnusableType { column, fix } => Some(warning(format!(
                 "the type of column {column} is in a schema that the role may not use, so a record with a value \
                  for it blocks its partition. Run: {fix}"

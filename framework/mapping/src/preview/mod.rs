@@ -10,6 +10,7 @@ mod envelopes;
 mod evident;
 mod excluded;
 mod incomplete;
+mod kafka_keys;
 mod labels;
 mod merged_keys;
 mod notations;

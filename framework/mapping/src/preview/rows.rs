@@ -91,6 +91,36 @@ impl<T: Table> TopicMappings<T> {
             && router.route_key(record, &mut |step| rows.add(step)).is_ok();
         Touches::Unreadable(is_known.then(|| [rows.overwritten, rows.added_to].concat()))
     }
+
+    /// See [`Sink::letter_touches`](oncesink_engine::Sink::letter_touches).
+    pub(crate) fn letter_touches(&self, letter: &Record<'_>) -> Touches {
+        let Ok(topic) = self.topic(letter.topic()) else { return Touches::Unknown };
+        let arena = RecordArena::default();
+        let mut router = RecordRouter::new(topic, &arena);
+
+        // Without a Kafka key to stand for the row, any later record would hold a plain INSERT back.
+        let mut rows = TouchedRows::new(topic, &arena);
+        let is_ordered = |mapping: &Mapping<T>| letter.key().is_some() || !is_plain_insert(mapping);
+        let mut has_unknown_rows = false;
+        let routed = router.route(letter, &mut |step| {
+            has_unknown_rows |=
+                step.mapping.is_statement() && step.action != RowAction::Nothing && is_ordered(step.mapping);
+            rows.add(step)
+        });
+        if routed.is_ok() {
+            rows.has_statement = has_unknown_rows;
+            return rows.into_touches();
+        }
+
+        // Most bad records still show which rows they are meant for.
+        let mut meant = Vec::new();
+        let _ = router.route(letter, &mut |step| {
+            let row = row_with_key(step, &step.mapping.key, &arena);
+            meant.extend(row.and_then(|row| row_identity(step, &row).ok()));
+            Ok(())
+        });
+        if meant.is_empty() { self.touches(letter) } else { Touches::Unreadable(Some(meant)) }
+    }
 }
 
 /// Collects the rows that the steps of one record change.
@@ -188,6 +218,27 @@ fn row_identity<T: Table>(
         identity.extend(identity.len().to_be_bytes());
     }
     Ok(identity)
+}
+
+/// Returns the unchecked row of a step that finds its row by these columns, if it has a value for the
+/// mapping's key.
+pub(super) fn row_with_key<'b, T: Table>(
+    step: &RowStep<'_, 'b, T>,
+    columns: &[usize],
+    arena: &'b RecordArena,
+) -> Option<RowBuilder<'b>> {
+    if columns.is_empty() || matches!(step.action, RowAction::Nothing | RowAction::Truncate) {
+        return None;
+    }
+
+    let mut row = RowBuilder::new(step.mapping, arena);
+    row.accepts_unknown_fields = true;
+    row.build_key(step).map(|_| row)
+}
+
+fn is_plain_insert<T: Table>(mapping: &Mapping<T>) -> bool {
+    let statement = mapping.section.sql.as_ref().zip(mapping.table.dialect());
+    statement.is_some_and(|(sql, dialect)| dialect.is_plain_insert(&sql.value))
 }
 
 fn has_key_outside_value<T: Table>(mapping: &Mapping<T>) -> bool {

@@ -42,7 +42,7 @@ impl<T: Table> TopicMappings<T> {
             }
         }
 
-        // An obstacle, such as a missing row security policy, matters in every write mode.
+        // An obstacle, such as a type that the role may not use, matters in every write mode.
         warnings.extend(routes.mappings().flat_map(Mapping::obstacles));
         warnings.extend(trigger_warnings(routes));
         warnings

@@ -10,6 +10,7 @@ use crate::config::template::TableName;
 use crate::declared::TableFactory;
 use crate::dialect::SqlDialect;
 use crate::dialect::capability::Target;
+use crate::dialect::writes::WrittenTable;
 use crate::statement::Statement;
 use crate::table::column::Table;
 
@@ -61,6 +62,16 @@ pub trait Database: Send + Sync + 'static {
     /// Prepares a statement from the configuration. The returned table has a column for each parameter.
     async fn prepare(tx: &mut Self::Tx, statement: Statement) -> Result<Self::Table, SinkError>;
 
+    /// Checks that a custom statement can write a table exactly once. Returns the name that messages use for
+    /// the table, or `None` if the statement does not write it after all.
+    #[doc(hidden)]
+    async fn check_written_table(
+        _tx: &mut Self::Tx,
+        table: &WrittenTable,
+    ) -> Result<Option<String>, SinkError> {
+        Ok(Some(table.name.clone()))
+    }
+
     /// Returns the offset rows of all consumer groups in this database.
     async fn feeds(tx: &mut Self::Tx) -> Result<Vec<StoredOffsetRow>, SinkError>;
 
@@ -70,7 +81,7 @@ pub trait Database: Send + Sync + 'static {
     /// Returns whether two descriptions refer to the same table.
     fn is_same(one: &Self::Table, other: &Self::Table) -> bool;
 
-    /// Returns whether a table has any rows.
+    /// Returns whether a table has any rows, or may have rows that are hidden from us.
     async fn holds_rows(tx: &mut Self::Tx, table: &Self::Table) -> Result<bool, SinkError>;
 
     /// Encodes a batch for writing.

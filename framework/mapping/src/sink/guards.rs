@@ -7,6 +7,7 @@ use oncesink_engine::{Batch, Class, Failure, Reason, SinkError};
 
 use super::{Database, StoredOffsetRow, TableSink};
 use crate::batch::changes::RecordPosition;
+use crate::map::mapping::Mapping;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
 
@@ -29,14 +30,13 @@ impl<D: Database, C> TableSink<D, C> {
             .into_iter()
             .filter(|mapping| (mapping.doubles() || mapping.may_double()) && mapping.absent.is_none())
         {
-            // A custom statement has no known table, and updates always expect existing rows. For these,
-            // check whether any group has already written the topic here.
+            // Custom statements and updates expect existing rows. For these, check
+            // whether any group has already written the topic here.
             let holds = if mapping.is_statement() || mapping.mode == Mode::Update {
-                Self::was_written_from(tx, topic, &mapping.table).await?
+                Self::was_written_from(tx, topic, mapping).await?
             } else if mapping.may_double() {
                 // This mode expects rows from other sources, so only rows from this topic matter.
-                Self::was_written_from(tx, topic, &mapping.table).await?
-                    && D::holds_rows(tx, &mapping.table).await?
+                Self::was_written_from(tx, topic, mapping).await? && D::holds_rows(tx, &mapping.table).await?
             } else {
                 D::holds_rows(tx, &mapping.table).await?
             };
@@ -60,22 +60,46 @@ impl<D: Database, C> TableSink<D, C> {
             let may_fire_triggers = mapping.repeated_triggers().next().is_some()
                 || (behaviour.has_hidden_triggers && !mapping.section.has_harmless_triggers());
             let must_be_empty = mapping.doubles() || mapping.may_double() || may_fire_triggers;
-            if must_be_empty
-                && mapping.absent.is_none()
-                && (behaviour.has_hidden_rows || D::holds_rows(tx, &mapping.table).await?)
-            {
+            if must_be_empty && mapping.absent.is_none() && D::holds_rows(tx, &mapping.table).await? {
                 return Ok(false);
             }
         }
         Ok(true)
     }
 
-    /// Returns whether any consumer group has written this topic into this table.
-    async fn was_written_from(tx: &mut D::Tx, topic: &str, table: &D::Table) -> Result<bool, SinkError> {
+    /// Returns the triggers with unknown code that would fire again for the rows of a topic's filled tables.
+    pub(super) async fn refired_triggers(
+        &self,
+        tx: &mut D::Tx,
+        topic: &str,
+    ) -> Result<Vec<String>, SinkError> {
+        let mut names = BTreeSet::new();
+        for mapping in self.mappings.all_of(topic).unwrap_or_default() {
+            if mapping.repeated_triggers().next().is_some() && D::holds_rows(tx, &mapping.table).await? {
+                names.extend(mapping.repeated_triggers().map(|trigger| trigger.name.clone()));
+            }
+        }
+        Ok(Vec::from_iter(names))
+    }
+
+    /// Returns whether any consumer group has written this topic into a table of this mapping.
+    async fn was_written_from(
+        tx: &mut D::Tx,
+        topic: &str,
+        mapping: &Mapping<D::Table>,
+    ) -> Result<bool, SinkError> {
+        // A custom statement may spell its tables in another case.
+        let is_written_by_sql =
+            |table: &str| mapping.section.written_tables.iter().any(|name| name.eq_ignore_ascii_case(table));
+
         let offset_rows = D::feeds(tx).await?;
         Ok(offset_rows.iter().any(|row| {
-            let (stored_topic, _, offset, _) = row;
-            stored_topic == topic && *offset > 0 && writes_to_table(row, &table.display())
+            let (stored_topic, _, offset, sink) = row;
+            let mut tables =
+                sink.as_deref().and_then(StoredSinkName::parse).into_iter().flat_map(StoredSinkName::tables);
+            stored_topic == topic
+                && *offset > 0
+                && (writes_to_table(row, &mapping.table.display()) || tables.any(is_written_by_sql))
         }))
     }
 

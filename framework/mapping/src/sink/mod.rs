@@ -249,6 +249,10 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
         mappings.iter().any(|mapping| mapping.doubles() || mapping.may_double())
     }
 
+    async fn refired_triggers(&self, tx: &mut S::Tx, topic: &str) -> Result<Vec<String>, SinkError> {
+        self.refired_triggers(tx, topic).await
+    }
+
     fn table_keys(&self, topic: &str) -> Vec<TableKeys> {
         self.table_keys(topic)
     }
@@ -289,6 +293,14 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
 
     fn touches(&self, record: &Record<'_>) -> Touches {
         self.mappings.touches(record)
+    }
+
+    fn letter_touches(&self, letter: &Record<'_>) -> Touches {
+        self.mappings.letter_touches(letter)
+    }
+
+    fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
+        self.mappings.has_row_key_only_in_value(record, |step| step.mapping.key.clone())
     }
 
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {

@@ -1,5 +1,6 @@
 //! Opens a table sink: reads its tables, prepares its statements and compiles its mappings.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink_engine::{Class, Failure, SinkError, Statements};
@@ -38,7 +39,7 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
         found.sort_by_key(|(_, topic, _)| before(topic).is_some());
 
         for (_, topic, sections) in &mut found {
-            for (name, section) in config.sections(topic) {
+            for (name, mut section) in config.sections(topic) {
                 let wrong = |error: String| Failure::configuration(format!("{name}: {error}"));
                 let table = if section.write_mode == WriteMode::Skip {
                     sections.push(TableRoute::Skip(section.when));
@@ -48,12 +49,14 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                     let wrong = |error: String| wrong(sql.mistake(&format!("sql: {error}")));
                     let statement = Statement::of(&sql.value, &section, D::DIALECT).map_err(wrong)?;
                     sink.calls_procedure |= statement.verb == "CALL";
-                    Arc::new(
-                        Self::prepare(tx, statement, |failure| {
-                            wrong(format!("the database rejects the statement: {failure}"))
-                        })
-                        .await?,
-                    )
+                    let rejected =
+                        |failure: Failure| wrong(format!("the database rejects the statement: {failure}"));
+                    let parameters = Self::prepare(tx, statement, rejected).await?;
+
+                    if !section.is_read_only() {
+                        section.written_tables = Self::check_written_tables(tx, &sql.value).await?;
+                    }
+                    Arc::new(parameters)
                 } else {
                     let table = section.table(topic).map_err(wrong)?;
                     if section.creates
@@ -90,6 +93,9 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
         // Restore the order of the topics, so that all writers write their tables in the same order.
         found.sort_by_key(|(nth, ..)| *nth);
         for (_, topic, sections) in found {
+            for mapping in sections.iter().filter_map(TableRoute::mapping) {
+                mapping.require_policies()?;
+            }
             sink.mappings.add_sections(topic, sections);
         }
         Ok(sink)
@@ -109,6 +115,15 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
             }
             passing => passing,
         })
+    }
+
+    /// Checks the tables that a custom statement writes, and returns their names.
+    async fn check_written_tables(tx: &mut D::Tx, statement: &str) -> Result<Vec<String>, SinkError> {
+        let mut names = BTreeSet::new();
+        for table in D::DIALECT.written_tables(statement) {
+            names.extend(D::check_written_table(tx, &table).await?);
+        }
+        Ok(Vec::from_iter(names))
     }
 
     fn has_tables_of(&self, topic: &str) -> bool {

@@ -15,8 +15,6 @@ pub struct TableBehaviour {
     pub triggers: Vec<Trigger>,
     /// Whether there may be triggers that our account cannot see.
     pub has_hidden_triggers: bool,
-    /// Whether there may be rows that our account cannot see, because of row-level security.
-    pub has_hidden_rows: bool,
     /// The names of the tables that its enforced foreign keys refer to, without their schemas.
     pub parents: Vec<String>,
     /// The columns through which one row depends on others. They are in a unique index or a foreign key to the
@@ -47,7 +45,6 @@ pub struct TableBehaviour {
 pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     triggers: Vec::new(),
     has_hidden_triggers: false,
-    has_hidden_rows: false,
     parents: Vec::new(),
     related_columns: Vec::new(),
     sequence_columns: Vec::new(),

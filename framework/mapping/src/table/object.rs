@@ -1,5 +1,7 @@
 //! The objects of a table that can make it a wrong copy of its source, or can compute in the wrong time zone.
 
+use oncesink_engine::Failure;
+
 use crate::value::session_zone::DatabaseZone;
 
 /// An object from the catalog. A connector lists only those that matter in the store's current mode. A `fix`
@@ -65,7 +67,7 @@ pub enum Computation {
 
 /// A command that a row-level security policy can apply to.
 #[doc(hidden)]
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SqlCommand {
     Select,
@@ -83,4 +85,41 @@ impl SqlCommand {
             Self::Delete => "DELETE",
         }
     }
+}
+
+/// Checks that the `objects` of a table include no missing policy for a command that is needed.
+///
+/// # Errors
+/// Returns a `Fatal` failure with the statements that create all of those policies.
+#[doc(hidden)]
+pub fn require_policies(
+    table: &str,
+    objects: &[TableObject],
+    is_needed: impl Fn(SqlCommand) -> bool,
+) -> Result<(), Failure> {
+    let (mut problems, mut fixes) = (Vec::new(), Vec::new());
+    for object in objects {
+        let TableObject::MissingPolicy { command, role, fix } = object else { continue };
+        if !is_needed(*command) {
+            continue;
+        }
+
+        let effect = match command {
+            SqlCommand::Select => "cannot find any row",
+            SqlCommand::Insert => "cannot insert any row",
+            SqlCommand::Update => "cannot update any row",
+            SqlCommand::Delete => "would delete nothing, and get no error",
+        };
+        problems.push(format!("Role {role} has no {} policy, so the sink {effect}.", command.keyword()));
+        fixes.push(fix.as_str());
+    }
+
+    if problems.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::fatal(format!(
+        "table {table} has row-level security. {} The following SQL allows all rows. Run: {}",
+        problems.join(" "),
+        fixes.join(" ")
+    )))
 }

@@ -4,13 +4,20 @@ use oncesink_engine::internal::store::events::TableAccess;
 
 use crate::dialect::SqlDialect;
 use crate::dialect::tokens::SqlTokenKind;
+use crate::dialect::writes::unquoted_name;
 use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::table::column::Table;
 
 pub(super) fn mapping_access<T: Table>(mapping: &Mapping<T>) -> TableAccess {
     if let Some(sql) = &mapping.section.sql {
-        let dialect = mapping.table.dialect();
-        return dialect.map_or(TableAccess::AnyTable, |dialect| statement_access(&sql.value, dialect));
+        let written = &mapping.section.written_tables;
+        let access = mapping.table.dialect().map(|dialect| statement_access(&sql.value, dialect));
+        return match access {
+            Some(TableAccess::SqlNaming(_)) if !written.is_empty() => {
+                TableAccess::SqlNaming(written.iter().map(|table| table.to_lowercase()).collect())
+            }
+            _ => TableAccess::AnyTable,
+        };
     }
     let may_delete = mapping.section.deletes() || mapping.tombstones == TombstonePolicy::Delete;
     if may_delete || mapping.mode.folds() || mapping.replaces() {
@@ -20,8 +27,8 @@ pub(super) fn mapping_access<T: Table>(mapping: &Mapping<T>) -> TableAccess {
     }
 }
 
-/// Returns the names among which the targets of a custom statement must be. The result is stored, so it leaves
-/// out string literals and comments.
+/// Returns the names among which the targets of a custom statement must be. It leaves out string literals and
+/// comments.
 pub fn statement_access(statement: &str, dialect: &SqlDialect) -> TableAccess {
     let mut tokens = dialect.tokens(statement).filter(|token| token.kind != SqlTokenKind::Blank);
     let verb = tokens.next().map(|token| token.text.to_lowercase());
@@ -51,11 +58,4 @@ pub fn statement_access(statement: &str, dialect: &SqlDialect) -> TableAccess {
     }
 
     if names.is_empty() { TableAccess::AnyTable } else { TableAccess::SqlNaming(names) }
-}
-
-/// Returns the name in a quoted token, or `None` if the token is a string.
-fn unquoted_name(token: &str) -> Option<String> {
-    [("\"", "\""), ("`", "`"), ("[", "]")].into_iter().find_map(|(open, close)| {
-        Some(token.strip_prefix(open)?.strip_suffix(close)?.replace(&close.repeat(2), close))
-    })
 }

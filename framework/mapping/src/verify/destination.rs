@@ -198,6 +198,7 @@ impl<T: Table> TopicMappings<T> {
             let sql = mapping.absent.is_none().then(|| mapping.table.sql());
             let mut table = TargetTable::new(mapping.table.display(), sql, must_start_empty(mapping));
             table.can_duplicate = mapping.doubles() || mapping.may_double();
+            table.repeats_triggers = mapping.repeated_triggers().next().is_some();
             table.access = mapping_access(mapping);
             table
         };

@@ -106,6 +106,12 @@ impl<'s> Log<'s> {
         !self.was_recreated && !other.was_recreated && partitions.all(is_same)
     }
 
+    /// Returns whether the topic is compacted, and a partition lacks an offset between this one and its last.
+    pub(crate) fn is_compacted_after(&self, partition: usize, offset: i64) -> bool {
+        let later = self.partitions[partition].entries.iter().filter(|entry| entry.offset > offset);
+        self.scenario.is_compacted && (offset + 1..).zip(later).any(|(next, entry)| entry.offset != next)
+    }
+
     /// Appends records with their timestamps. Returns the numbers of those that compaction has removed.
     pub(super) async fn append(&mut self, records: &[(Record, i64)], in_transaction: bool) -> Vec<usize> {
         if records.is_empty() {

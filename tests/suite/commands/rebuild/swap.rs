@@ -6,12 +6,21 @@ use oncesink_test_support::eventually;
 use oncesink_test_support::kafka::Record;
 
 use super::{launch, run, run_in};
-use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
+use crate::harness::{TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline, on_all};
 
 on_all!(
     #[slow_on(mysql, sqlite)]
     a_rebuilt_table_continues_with_its_own_group_only
 );
+
+mod running {
+    use super::a_running_sink_does_not_write_to_a_swapped_table;
+
+    crate::harness::on_both!(
+        #[slow_on(mysql)]
+        a_running_sink_does_not_write_to_a_swapped_table
+    );
+}
 
 /// Returns the pipeline's configuration with another consumer group and this table.
 fn second_group<P: TestDatabase>(pipeline: &TestPipeline<P>, table: &str) -> String {
@@ -91,16 +100,30 @@ async fn the_old_group_cannot_replay_into_the_new_table_or_delete_from_it() {
     pipeline.assert_exactly_once().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_running_sink_warns_when_its_table_is_swapped() {
-    let mut pipeline = TestPipeline::new("swapped", 1).await;
+async fn a_running_sink_does_not_write_to_a_swapped_table<P: TestDatabaseServer>() {
+    let mut pipeline = TestPipeline::<P>::create("swapped", 1).await;
+    let created = SystemTime::now();
     pipeline.produce(10).await;
     let process = pipeline.run();
     pipeline.wait_for_all_rows().await;
-    rebuild(&pipeline, SystemTime::UNIX_EPOCH).await;
+    rebuild(&pipeline, created).await;
     swap(&pipeline, "rebuilt", "retired").await;
-    let line = process.wait_for_line(|line| line.text.contains("has been replaced"), TIMEOUT).await;
-    assert!(line.text.contains("WARN") && line.text.contains(&format!("{}-v2", pipeline.topic)), "{line:?}");
+
+    // On MariaDB, a swap shows only once the new group uses the name.
+    let is_mariadb = pipeline.schema.texts("SELECT VERSION()").await[0].contains("MariaDB");
+    if is_mariadb {
+        let new = second_group(&pipeline, &pipeline.topic);
+        run(&new, &format!("reset {} --to stored --reason swapped", pipeline.topic)).await.assert_success();
+    }
+
+    pipeline.produce(5).await;
+    pipeline.wait_for_rows_in("kafka_offsets WHERE state_reason LIKE '%has been replaced%'", 1).await;
+    assert_eq!(pipeline.count().await, 10, "{}", process.text());
+
+    if !is_mariadb {
+        swap(&pipeline, "retired", "rebuilt").await;
+        pipeline.wait_for_all_rows().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

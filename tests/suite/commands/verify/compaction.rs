@@ -9,13 +9,13 @@ use super::*;
 use crate::harness::Sqlite;
 
 /// A topic in which each call of `produce` begins a new segment, so that the earlier ones are compacted.
-pub(super) struct CompactedTopic {
+pub(crate) struct CompactedTopic {
     timestamp: i64,
 }
 
 impl CompactedTopic {
     /// Gives a pipeline a compacted topic in place of its own.
-    pub(super) async fn replace<P>(pipeline: &mut TestPipeline<P>) -> Self {
+    pub(crate) async fn replace<P>(pipeline: &mut TestPipeline<P>) -> Self {
         let settings = [
             ("cleanup.policy", "compact,delete"),
             ("segment.ms", "1000"),
@@ -28,7 +28,7 @@ impl CompactedTopic {
     }
 
     /// Produces records, and waits until the segments before the last one have each key only once.
-    pub(super) async fn produce<P>(
+    pub(crate) async fn produce<P>(
         &mut self,
         pipeline: &TestPipeline<P>,
         records: impl IntoIterator<Item = Record>,

@@ -1,7 +1,7 @@
 //! `oncesink verify` finds exactly the rows that were changed, and says what it could not compare.
 
 mod accounting;
-mod compaction;
+pub(crate) mod compaction;
 mod coverage;
 mod doubts;
 mod histories;

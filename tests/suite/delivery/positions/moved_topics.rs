@@ -18,6 +18,8 @@ on_all!(
     a_moved_topic_is_refused_until_the_guide_is_followed,
     #[ignore = "slow"]
     every_mapping_that_can_double_is_refused,
+    #[slow_on(mysql, sqlite)]
+    a_table_is_recognized_however_it_is_spelled,
 );
 
 const RUN: &str = "run --until-end";
@@ -189,6 +191,33 @@ async fn every_mapping_that_can_double_is_refused<P: TestDatabase>() {
         sinks.follow_guide(options).await;
         sinks.merged(options, RUN).await.assert_success();
         assert_eq!(sinks.writes(table).await, ["1:1", "2:1"], "{options}");
+    }
+}
+
+async fn a_table_is_recognized_however_it_is_spelled<P: TestDatabase>() {
+    let aliased = "table.sql = 'UPDATE items AS a SET n = a.n + :n WHERE a.id = :id'";
+    let sums = "table = { table = 'totals', mode = 'update', key_from = 'value', delete = 'none', \
+                columns.n = { add = true } }";
+    let reading = "table.sql = 'INSERT INTO audit SELECT :id, :n FROM items'";
+
+    for (old, is_totals) in [(INSERT, false), (SQL, false), (&*SQL.replace("items", "totals"), true)] {
+        let sinks = Sinks::<P>::new(OTHER_SQL, old).await;
+        let schema = match P::KIND {
+            "postgres" => sinks.pipeline.schema.texts("SELECT current_schema()::text").await.concat(),
+            "mysql" => sinks.pipeline.schema.texts("SELECT DATABASE()").await.concat(),
+            _ => "main".to_owned(),
+        };
+        let qualified = SQL.replace("items", &format!("{schema}.items"));
+
+        let moved = format!("'{}'", sinks.moved);
+        for new in if is_totals { vec![sums] } else { vec![INSERT, &qualified, aliased] } {
+            let checked = sinks.cli("new", &moved, new, "check").await;
+            assert_eq!(checked.code, 3, "from {old} to {new}: {}", checked.out);
+        }
+        if !is_totals {
+            sinks.merged(&qualified, RUN).await.assert_failure(3, REFUSAL);
+            sinks.merged(reading, "check").await.assert_success();
+        }
     }
 }
 

@@ -41,6 +41,11 @@ impl StoredIdentity {
         stored.is_some_and(|stored| target_tables(target).any(|table| stored.has_table(table)))
     }
 
+    /// Returns the tables that the partition was written to.
+    pub(crate) fn tables(&self) -> impl Iterator<Item = &str> {
+        self.sink.as_deref().and_then(StoredSinkName::parse).into_iter().flat_map(StoredSinkName::tables)
+    }
+
     /// Returns why a claim for this cluster and target would be refused.
     pub(crate) fn refusal(&self, cluster_id: &str, target: &str) -> Option<Refusal> {
         Refusal::unless_same(Refusal::CLUSTER, self.cluster_id.as_deref(), cluster_id)

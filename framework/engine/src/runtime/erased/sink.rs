@@ -105,6 +105,9 @@ trait OpenSink: Any + Send + Sync {
     fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary>;
     fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account>;
     fn touches(&self, record: &Record<'_>) -> Touches;
+    fn letter_touches(&self, letter: &Record<'_>) -> Touches;
+    fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool;
+    async fn refired_triggers(&self, tx: &mut ErasedHandle, topic: &str) -> Result<Vec<String>, SinkError>;
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning>;
     fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String>;
     fn managed(&self, topic: &str) -> Vec<Managed>;
@@ -191,6 +194,18 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
 
     fn touches(&self, record: &Record<'_>) -> Touches {
         self.sink.touches(record)
+    }
+
+    fn letter_touches(&self, letter: &Record<'_>) -> Touches {
+        self.sink.letter_touches(letter)
+    }
+
+    fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
+        self.sink.has_row_key_only_in_value(record)
+    }
+
+    async fn refired_triggers(&self, tx: &mut ErasedHandle, topic: &str) -> Result<Vec<String>, SinkError> {
+        self.sink.refired_triggers(tx.get_mut(), topic).await
     }
 
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
@@ -329,6 +344,18 @@ impl Sink<ErasedStore> for ErasedSink {
 
     fn touches(&self, record: &Record<'_>) -> Touches {
         self.0.touches(record)
+    }
+
+    fn letter_touches(&self, letter: &Record<'_>) -> Touches {
+        self.0.letter_touches(letter)
+    }
+
+    fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
+        self.0.has_row_key_only_in_value(record)
+    }
+
+    async fn refired_triggers(&self, tx: &mut ErasedHandle, topic: &str) -> Result<Vec<String>, SinkError> {
+        self.0.refired_triggers(tx, topic).await
     }
 
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {

@@ -40,4 +40,5 @@ pub use preflight::{StartupCheckReport, check, rehearse};
 pub(crate) use run::{shutdown_requested, stopped_during_startup};
 pub use sinks::{SinkOutcome, SinkTask, run};
 pub use startup_line::{DeliveryGuarantee, TopicIdSupport};
+pub(crate) use table_owners::SwapGuard;
 pub use table_owners::refuse_swapped;

@@ -66,6 +66,7 @@ use crate::runtime::supervisor::lost_offsets::HeldTopics;
 use crate::runtime::supervisor::samples;
 use crate::runtime::supervisor::startup_retry::StartupRetry;
 use crate::runtime::supervisor::subscription::Subscription;
+use crate::runtime::supervisor::table_owners::SwapGuard;
 use crate::runtime::writer::{ConfigSource, open_on};
 
 /// The name of a topic, and the name of its target as messages display it.
@@ -110,6 +111,7 @@ pub struct StartupCheckReport {
     /// The topics for which the warning about a missing topic id has been logged.
     pub(crate) topics_without_id: TopicSet,
     pub(crate) subscription: Subscription,
+    pub(crate) swaps: Arc<SwapGuard>,
     /// Tracks the time until which each topic is completely written.
     pub(crate) completeness: Arc<CompletenessTracker>,
     /// The tasks that go on comparing sample records with the configuration.
@@ -237,6 +239,7 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
         claimed_topics,
         topics_without_id: TopicSet::default(),
         subscription,
+        swaps: SwapGuard::new(&settings.group),
         completeness,
         samples,
     })
@@ -377,6 +380,13 @@ async fn open_targets<S: Store, K: Sink<S>>(
     let (session, sink) =
         opened.map_err(|failure| retry_unless_config_error(failure).of_sink(&settings.name))?;
     drop(session);
+
+    for (copy, topic) in settings.copies.iter().flat_map(|copy| names.iter().map(move |topic| (copy, topic)))
+    {
+        if let Some(refusal) = copy.refusal(&settings.name, topic, sink.can_duplicate(topic)) {
+            return Err(Failure::configuration(refusal));
+        }
+    }
 
     if let Err(failure) = check_keys(&**store, &sink, names).await {
         // The check of oncesink's own tables names the fix for a missing table or privilege.

@@ -175,7 +175,7 @@ async fn finish_until_end_run<S: Store>(
     shutdown: &mut Receiver<bool>,
 ) {
     self::shutdown::note_complete(&**store, checked).await;
-    TableConflictWatcher::new(settings, store).finish().await;
+    TableConflictWatcher::new(settings, store, &checked.swaps).finish().await;
 
     if let Some(dedupe) = &settings.dedupe {
         tokio::select! {

@@ -3,9 +3,13 @@
 //! This happens when a table is rebuilt beside the live one and then renamed into its place. The stored
 //! offsets of a group describe the table that the group has filled, whatever that table is called now.
 //! As soon as two groups read one topic, the identity of each group's tables is therefore recorded.
+//!
+//! A writer compares the identities whenever it opens its sink, which it must do once a table's name stands
+//! for another table. A timer finds the swaps that a connector does not notice, and makes the writers do the
+//! same.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use crate::clients::kafka::Monitor;
@@ -109,21 +113,76 @@ pub(super) async fn would_duplicate<S: Store, K: Sink<S>>(
     })
 }
 
-/// Records the tables of a running sink, and warns once about each table that was swapped.
+/// Keeps the writers of a sink from writing to a table that was swapped for that of another group.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct SwapGuard {
+    group: Arc<str>,
+    /// The topics whose tables the timer has found swapped.
+    suspected: Mutex<BTreeSet<String>>,
+}
+
+impl SwapGuard {
+    pub(crate) fn new(group: &Arc<str>) -> Arc<Self> {
+        Arc::new(Self { group: Arc::clone(group), suspected: Mutex::default() })
+    }
+
+    /// Returns whether a sink must be opened and [checked](Self::check) again before it writes these topics.
+    pub(crate) fn suspects(&self, topics: &BTreeSet<String>) -> bool {
+        !self.suspected().is_disjoint(topics)
+    }
+
+    /// Fails if a table that a newly opened sink has just read is swapped. The sink has read the tables of
+    /// those `topics` that are not in `known`.
+    pub(crate) async fn check<S: Store, K: Sink<S>>(
+        &self,
+        store: &S,
+        sink: &K,
+        topics: &BTreeSet<String>,
+        known: &BTreeSet<String>,
+    ) -> Result<(), Failure> {
+        // A custom sink is opened for each connection, and rarely has a table as its target.
+        if !K::is_built_in_on(store) && !self.suspects(topics) {
+            return Ok(());
+        }
+
+        let new_targets = Vec::from_iter(topics.difference(known).map(|topic| sink.target(topic)));
+        let read = BTreeSet::from_iter(new_targets.iter().flat_map(|target| target_tables(target)));
+        let mut targets =
+            Vec::from_iter(topics.iter().map(|topic| (Arc::from(&**topic), sink.target(topic))));
+        targets.retain(|(_, target)| target_tables(target).any(|table| read.contains(table)));
+
+        let found = conflicts(store, &self.group, &targets, false).await?;
+        if let Some(conflict) = found.iter().find(|conflict| conflict.is_swapped) {
+            return Err(Failure::configuration(conflict.swapped_message(&self.group)));
+        }
+        self.suspected().retain(|topic| !targets.iter().any(|(checked, _)| **checked == **topic));
+        Ok(())
+    }
+
+    fn suspected(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.suspected.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Records the tables of a running sink. It warns once about each table that was swapped, and tells the
+/// writers.
 pub(super) struct TableConflictWatcher<S> {
     store: Arc<S>,
     sink: Arc<str>,
     group: Arc<str>,
     topics: Vec<Arc<str>>,
+    guard: Arc<SwapGuard>,
 }
 
 impl<S: Store> TableConflictWatcher<S> {
-    pub(super) fn new(settings: &SinkConfig, store: &Arc<S>) -> Self {
+    pub(super) fn new(settings: &SinkConfig, store: &Arc<S>, guard: &Arc<SwapGuard>) -> Self {
         Self {
             store: Arc::clone(store),
             sink: Arc::clone(&settings.name),
             group: Arc::clone(&settings.group),
             topics: settings.topics.clone(),
+            guard: Arc::clone(guard),
         }
     }
 
@@ -152,6 +211,8 @@ impl<S: Store> TableConflictWatcher<S> {
         // The group keeps the offsets of a topic that was moved to another sink.
         let is_read = |topic: &str| Topics::parse(&self.topics).is_ok_and(|topics| topics.select(topic));
         let swapped = found.iter().filter(|conflict| conflict.is_swapped && is_read(&conflict.topic));
+        *self.guard.suspected() = swapped.clone().map(|conflict| conflict.topic.clone()).collect();
+
         let messages: BTreeSet<String> = swapped.map(|found| found.swapped_message(&self.group)).collect();
         for message in messages.difference(reported) {
             tracing::warn!("{}: {message}", self.sink);

@@ -21,6 +21,7 @@ use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
 use crate::model::sink::Sink;
 use crate::model::store::{Step, Store};
+use crate::runtime::supervisor::SwapGuard;
 use crate::runtime::writer::gate::CommitGate;
 use crate::runtime::writer::inbox::DedupeState;
 use crate::runtime::writer::transaction::{
@@ -143,6 +144,8 @@ pub struct WriteAttempt<S: Store, K: Sink<S>> {
     pub policy: OnBadRecord,
     /// The deduplication state, if the sink has `dedupe`.
     pub inbox: Option<Arc<DedupeState>>,
+    /// The check for swapped tables, if the attempt belongs to a running sink.
+    pub swaps: Option<Arc<SwapGuard>>,
     /// Whether the sink must be opened again, even if the connection is reused.
     pub must_reopen_sink: bool,
     /// The client-side timeout for each call. It is longer than the server's statement timeout.
@@ -292,13 +295,15 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         if let Some(SinkConnection { session, sink }) = connection
             && let Some(session) = self.session_for_open_sink(session).await?
         {
-            if !self.must_reopen_sink && topics.is_subset(&sink.topics) {
+            let must_reopen =
+                self.must_reopen_sink || self.swaps.as_ref().is_some_and(|swaps| swaps.suspects(&topics));
+            if !must_reopen && topics.is_subset(&sink.topics) {
                 return Ok(SinkConnection { session, sink });
             }
 
             // Keep the earlier topics, or batches of alternating topics would open the sink every time.
             topics.extend(sink.topics.iter().cloned());
-            let previous_sink = if self.must_reopen_sink { None } else { Some(&*sink.sink) };
+            let previous_sink = if must_reopen { None } else { Some(&sink) };
             if let Ok(connection) = self.open_sink(session, previous_sink, &topics).await {
                 return Ok(connection);
             }
@@ -349,13 +354,18 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     async fn open_sink(
         &self,
         session: S::Session,
-        previous_sink: Option<&K>,
+        previous_sink: Option<&OpenedSink<K>>,
         topics: &BTreeSet<String>,
     ) -> Result<SinkConnection<S, K>, Failure> {
         let opening = async {
             let config = (self.config)().map_err(as_transient_refusal)?;
-            let (session, sink) =
-                open_reusing::<S, K>(&self.store, session, previous_sink, config, topics).await?;
+            let reused = previous_sink.map(|previous| &*previous.sink);
+            let (session, sink) = open_reusing::<S, K>(&self.store, session, reused, config, topics).await?;
+
+            if let Some(swaps) = &self.swaps {
+                let known = previous_sink.map(|previous| Arc::clone(&previous.topics)).unwrap_or_default();
+                swaps.check(&*self.store, &sink, topics, &known).await?;
+            }
             check_and_record_keys(&*self.store, &sink, topics).await?;
             Ok((session, sink))
         };

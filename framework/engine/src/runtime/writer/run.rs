@@ -49,6 +49,7 @@ use crate::model::sink::Sink;
 use crate::model::store::{Fence, Settled, Store};
 use crate::runtime::memory::MemoryShare;
 use crate::runtime::metrics::emit::TopicMetricHandles;
+use crate::runtime::supervisor::SwapGuard;
 use crate::runtime::writer::attempt::{ConfigSource, EndedAttempt, OpenedSink, SinkConnection};
 use crate::runtime::writer::backlog::BatchBacklog;
 use crate::runtime::writer::bad_record_log::BadRecordLog;
@@ -156,6 +157,7 @@ pub(crate) struct WriterSettings {
     pub(crate) reports_ends: bool,
     /// The deduplication state, if the sink has `dedupe`.
     pub(crate) inbox: Option<Arc<DedupeState>>,
+    pub(crate) swaps: Arc<SwapGuard>,
     pub(crate) schemas: Schemas,
     /// Asks a leader for its epoch.
     pub(crate) monitor: Monitor,

@@ -3,7 +3,10 @@
 //! Invariant: a dead letter changes to `replayed` only from `new`. That happens in the transaction that
 //! writes its rows, while it holds the lock on the partition's offset row.
 
+mod bad_letters;
+mod checks;
 mod headers;
+mod log;
 mod order;
 mod passes;
 mod replay;

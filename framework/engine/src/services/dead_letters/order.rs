@@ -10,6 +10,9 @@
 //! compaction or a recreated topic may have removed it, and then some later records may be missing too. Those
 //! that remain still supersede it. A dead letter with versions does not need its record, because it cannot
 //! overwrite a higher version.
+//!
+//! Effects are kept as hashes, so that memory does not depend on the keys. A collision can only hold a dead
+//! letter back.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
@@ -23,7 +26,8 @@ use crate::model::record::Record;
 /// The version that a record writes to a row, if the target keeps the highest one.
 type Version = Option<Arc<dyn OrderedVersion>>;
 
-type WatchedLetters = HashMap<RecordEffect, BTreeMap<i64, Version>>;
+/// The key is the hash of an effect, and the offset of a dead letter that it would supersede.
+type WatchedLetters = BTreeMap<(u64, i64), Version>;
 
 /// Tracks whether later records supersede the order-dependent dead letters of a partition.
 #[derive(Default)]
@@ -41,8 +45,6 @@ pub(super) struct ReplayOrder {
     of_earlier_log: HashSet<i64>,
     /// Whether the operator wants every dead letter written that is not known to be superseded.
     accepts_doubt: bool,
-    /// The number of dead letters that change unknown rows and have no Kafka key.
-    pub(super) unchecked: usize,
     hasher: RandomState,
 }
 
@@ -55,7 +57,7 @@ struct TrackedLetter {
 
 /// An effect that a record has on the target, as far as it matters for the order of a replay.
 #[derive(Clone, PartialEq, Eq, Hash)]
-enum RecordEffect {
+pub(super) enum RecordEffect {
     Anything,
     Everything,
     Overwrites(Vec<u8>),
@@ -69,11 +71,23 @@ enum RecordEffect {
     UnknownWithAnyKey,
     /// A change that may concern any row.
     AnyRow,
+    /// Any record at all, as it concerns a dead letter whose own rows are unknown.
+    AnyWrite,
+    /// A record that compaction may have removed.
+    MissingRecord,
 }
 
-fn record_effects(touches: &Touches, key: Option<&[u8]>) -> Vec<(RecordEffect, Version)> {
+impl RecordEffect {
+    /// Returns whether a record with this effect is known to concern the dead letters that conflict with it.
+    pub(super) fn is_certain(&self) -> bool {
+        !matches!(self, Self::AnyRow | Self::UnknownWithAnyKey | Self::AnyWrite | Self::MissingRecord)
+    }
+}
+
+pub(super) fn record_effects(touches: &Touches, key: Option<&[u8]>) -> Vec<(RecordEffect, Version)> {
     use RecordEffect::{Adds, AnyRow, Known, Overwrites, Unknown, UnknownWithAnyKey, WritesVersion};
 
+    let of_any_record = [(RecordEffect::Anything, None), (RecordEffect::AnyWrite, None)];
     let key = key.map(<[u8]>::to_vec);
     let effects: Vec<RecordEffect> = match touches {
         Touches::Keys(rows) | Touches::Sums(rows) if rows.is_empty() => Vec::new(),
@@ -90,24 +104,29 @@ fn record_effects(touches: &Touches, key: Option<&[u8]>) -> Vec<(RecordEffect, V
         Touches::OrderedVersions(rows) => {
             let effects =
                 rows.iter().map(|(row, version)| (Overwrites(row.clone()), Some(Arc::clone(version))));
-            return effects.chain([(RecordEffect::Anything, None)]).collect();
+            return effects.chain(of_any_record).collect();
         }
         Touches::Everything => vec![RecordEffect::Everything],
         Touches::Unknown => key.map_or_else(|| vec![AnyRow], |key| vec![Unknown(key), UnknownWithAnyKey]),
         Touches::Unreadable(None) => key.map(Unknown).into_iter().chain([AnyRow]).collect(),
     };
-    effects.into_iter().chain([RecordEffect::Anything]).map(|effect| (effect, None)).collect()
+    effects.into_iter().map(|effect| (effect, None)).chain(of_any_record).collect()
 }
 
 /// Returns the effects after which this record must not be written, unless they have a lower version.
-fn conflicts(touches: &Touches, key: Option<&[u8]>) -> Vec<(RecordEffect, Version)> {
+pub(super) fn conflicts(touches: &Touches, key: Option<&[u8]>) -> Vec<(RecordEffect, Version)> {
     use RecordEffect::{Adds, AnyRow, Anything, Everything, Known, Overwrites, Unknown, WritesVersion};
 
     let unknown = || key.map_or(RecordEffect::UnknownWithAnyKey, |key| Unknown(key.to_vec()));
     let mut conflicts = Vec::new();
+    if key.is_none() && matches!(touches, Touches::Unknown | Touches::Mixed { has_unknown: true, .. }) {
+        conflicts.push((RecordEffect::AnyWrite, None));
+    }
+
     for (effect, version) in record_effects(touches, key) {
         let effects = match effect {
             Anything | AnyRow | Known(_) | RecordEffect::UnknownWithAnyKey => Vec::new(),
+            RecordEffect::AnyWrite | RecordEffect::MissingRecord => Vec::new(),
             // A truncate would undo even a record that only inserted a row.
             Everything => vec![Anything],
             Overwrites(row) => vec![Overwrites(row.clone()), Adds(row), unknown(), AnyRow, Everything],
@@ -134,11 +153,6 @@ impl ReplayOrder {
 
         let offset = letter.offset();
         self.contents.insert(offset, self.hashes(letter));
-        if letter.key().is_none()
-            && matches!(touches, Touches::Unknown | Touches::Mixed { has_unknown: true, .. })
-        {
-            self.unchecked += 1;
-        }
 
         let conflicts = conflicts(touches, letter.key());
         if conflicts.is_empty() {
@@ -150,7 +164,25 @@ impl ReplayOrder {
         self.letters
             .insert(offset, TrackedLetter { timestamp, has_versions, is_in_log: false, obstacle: None });
         for (effect, version) in conflicts {
-            self.watched.entry(effect).or_default().insert(offset, version);
+            self.watched.insert((self.hasher.hash_one(effect), offset), version);
+        }
+    }
+
+    /// Notes that compaction can remove a later record of a dead letter's row, and keep the dead letter's
+    /// own.
+    pub(super) fn expect_whole_log(&mut self, offset: i64) {
+        if self.letters.get(&offset).is_some_and(|letter| !letter.has_versions) {
+            self.watched.insert((self.hasher.hash_one(RecordEffect::MissingRecord), offset), None);
+        }
+    }
+
+    /// Notes that the log lacks an offset at which a record may have been written.
+    pub(super) fn note_missing(&mut self, missing: i64) {
+        let effect = self.hasher.hash_one(RecordEffect::MissingRecord);
+        for ((_, offset), _) in self.watched.extract_if((effect, 0)..(effect, missing), |_, _| true) {
+            if let Some(letter) = self.letters.get_mut(&offset) {
+                letter.obstacle.get_or_insert(NotReplayedReason::MaybeCompacted(missing));
+            }
         }
     }
 
@@ -158,6 +190,20 @@ impl ReplayOrder {
     pub(super) fn has_changed(&self, letter: &Record<'_>, touches: &Touches) -> bool {
         !matches!(touches, Touches::Unreadable(_))
             && self.contents.get(&letter.offset()) != Some(&self.hashes(letter))
+    }
+
+    /// Allows the dead letters before this offset to be forgotten, so that their memory is free for the
+    /// report.
+    pub(super) fn forget_before(&mut self, offset: i64) {
+        // Each removal visits all entries, so it waits for a quarter of them.
+        if self.letters.range(..offset).count() * 4 < self.letters.len() {
+            return;
+        }
+
+        self.letters = self.letters.split_off(&offset);
+        for watched in [&mut self.watched].into_iter().chain(&mut self.watched_in_jumps) {
+            watched.retain(|(_, letter), _| *letter >= offset);
+        }
     }
 
     /// Returns the offset of the first dead letter whose order matters.
@@ -204,15 +250,14 @@ impl ReplayOrder {
 
         let by = record.offset();
         for (effect, later) in record_effects(touches, record.key()) {
-            let Some(watched) = watched.get_mut(&effect) else { continue };
-            let is_outdated = |_: &i64, version: &mut Version| match (&later, version) {
+            let is_outdated = |_: &(u64, i64), version: &mut Version| match (&later, version) {
                 (Some(later), Some(version)) => !later.as_ref().is_below(&**version),
                 _ => true,
             };
-            let is_certain = written == Written::Yes
-                && !matches!(effect, RecordEffect::AnyRow | RecordEffect::UnknownWithAnyKey);
+            let is_certain = written == Written::Yes && effect.is_certain();
 
-            for (offset, _) in watched.extract_if(..by, is_outdated) {
+            let effect = self.hasher.hash_one(effect);
+            for ((_, offset), _) in watched.extract_if((effect, 0)..(effect, by), is_outdated) {
                 let Some(letter) = self.letters.get_mut(&offset) else { continue };
                 if is_certain {
                     letter.obstacle = Some(NotReplayedReason::Superseded(by));
@@ -305,9 +350,11 @@ mod tests {
             (Unknown, Keys(rows("")), same, no),
             (Unknown, Unknown, same, yes),
             (Unknown, Unknown, other, no),
-            (Unknown, Unknown, none, no),
+            (Unknown, Unknown, none, maybe),
+            (Unknown, Keys(rows("")), ["", "k"], maybe),
+            (Unknown, version(b'a', 5), none, maybe),
             (with_unknown("a"), with_unknown("a"), none, yes),
-            (with_unknown("a"), with_unknown("b"), none, no),
+            (with_unknown("a"), with_unknown("b"), none, maybe),
             (with_unknown("a"), Keys(rows("b")), same, yes),
             (Keys(rows("a")), Unreadable(Some(rows("a"))), other, yes),
             (Keys(rows("a")), Unreadable(Some(rows("b"))), other, no),
@@ -361,6 +408,22 @@ mod tests {
         assert_eq!(order.first_offset(), Some(1));
         order.note_in_log(&log(&["k", "another"]).record(1).unwrap());
         assert_eq!([order.obstacle(0), order.obstacle(1)], [None, Some(LogGone)]);
+    }
+
+    #[test]
+    fn missing_offset_concerns_only_the_earlier_dead_letters_that_need_the_whole_log() {
+        let (log, mut order) = (log(&["a", "b", "c", "d", "e"]), ReplayOrder::default());
+        for (offset, touches) in
+            [(0, Keys(rows("a"))), (1, Keys(rows("b"))), (2, version(b'c', 1)), (4, Keys(rows("e")))]
+        {
+            order.expect(&log.record(offset).unwrap(), &touches);
+            order.note_in_log(&log.record(offset).unwrap());
+        }
+        [0, 2, 4].into_iter().for_each(|offset| order.expect_whole_log(offset));
+        order.note_missing(3);
+
+        let obstacles = [0, 1, 2, 4].map(|offset| order.obstacle(offset));
+        assert_eq!(obstacles, [Some(NotReplayedReason::MaybeCompacted(3)), None, None, None]);
     }
 
     #[test]

@@ -5,26 +5,27 @@
 //! decision is reused. A replay must not claim a partition, move an offset or join the consumer group, so
 //! that the sink can keep running.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashMap};
+use std::hash::BuildHasher;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use super::bad_letters::BadLetters;
+use super::log::ReplayLog;
 use super::order::ReplayOrder;
-use super::passes::{ReadPasses, Written};
+use super::passes::ReadPasses;
 use super::{
-    DeadLetterFilter, DeadLetterMetadata, EVERY_OFFSET, NEW, NotReplayedReason, OffsetHistory, REPLAYED,
+    DeadLetterFilter, DeadLetterMetadata, EVERY_OFFSET, NEW, NotReplayedReason, OffsetHistory,
     ReplayOperations, ReplayReport, records,
 };
-use crate::clients::kafka::{LogReader, Monitor, TopicState};
 use crate::clients::schemas::Schemas;
 use crate::model::batch::Part;
 use crate::model::custom_sink::AfterCommitQueue;
 use crate::model::error::{Class, Failure};
 use crate::model::inbox::{self, DedupeOptions};
 use crate::model::position::{Interval, after};
-use crate::model::preview::Touches;
-use crate::model::record::{Record, TopicPartition};
+use crate::model::record::TopicPartition;
 use crate::model::recorded_keys::check_keys;
 use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
@@ -41,6 +42,9 @@ use crate::util::partition_log::log_partition;
 const BATCH_MAX: usize = 1000;
 /// The number of dead letters that one query lists.
 const PAGE: usize = 10_000;
+/// Beyond this many dead letters in the report, a repeated message is replaced by a reference to an earlier
+/// one. The messages would otherwise take most of the memory.
+const FULL_MESSAGES_MAX: usize = 10_000;
 /// The number of consecutive failures after which the replay gives up.
 const TRIES: u32 = 6;
 const AGAIN_AFTER: Duration = Duration::from_millis(100);
@@ -99,9 +103,11 @@ pub async fn replay<S: Store, K: Sink<S>>(
         selection: DeadLetterFilter { status: Some(NEW.to_owned()), ..selection.clone() },
         permissions,
         session: None,
+        log: None,
         in_doubt: Vec::new(),
         after_commit: AfterCommitQueue::new(&settings.name, settings.timeout),
         report: ReplayReport::default(),
+        first_with_message: HashMap::new(),
     };
 
     let failure = replay.all().await.err().map(|failure| failure.of_sink(&settings.name));
@@ -121,10 +127,14 @@ pub(super) struct DeadLetterReplay<'r, S: Store, K: Sink<S>> {
     selection: DeadLetterFilter,
     pub(super) permissions: AcceptedRisks,
     pub(super) session: Option<S::Session>,
+    /// The Kafka clients, between the partitions that use them.
+    log: Option<ReplayLog>,
     /// The offsets of the dead letters whose COMMIT got no answer.
     pub(super) in_doubt: Vec<i64>,
     pub(super) after_commit: AfterCommitQueue,
     pub(super) report: ReplayReport,
+    /// The offset of a dead letter of the current partition that has each message in full, by its hash.
+    first_with_message: HashMap<u64, i64>,
 }
 
 /// The state of one attempt to replay the dead letters of a partition.
@@ -134,9 +144,11 @@ pub(super) struct PartitionReplay<K> {
     /// The partition's history, on which the decisions of this attempt are based.
     pub(super) history: OffsetHistory,
     pub(super) order: ReplayOrder,
-    passes: ReadPasses,
-    /// The log reader and the offset that it has reached, or `None` if the log is not needed or not usable.
-    log: Option<(LogReader, i64)>,
+    pub(super) bad_letters: BadLetters,
+    pub(super) passes: ReadPasses,
+    pub(super) log: Option<ReplayLog>,
+    /// The offset up to which the log has been read, or `None` if it is not needed or not usable.
+    pub(super) read_until: Option<i64>,
 }
 
 impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
@@ -171,7 +183,9 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     async fn pass(&mut self, place: &TopicPartition) -> Result<(), Failure> {
         self.settle(place).await?;
-        self.report.left.retain(|(of, _), _| of != place);
+        let of_partition = (place.clone(), 0)..=(place.clone(), i64::MAX);
+        self.report.left.extract_if(of_partition, |_, _| true).for_each(drop);
+        self.first_with_message.clear();
 
         // List the dead letters before reading the stored offset. Otherwise one that is saved in between
         // would seem to be ahead of that offset.
@@ -201,81 +215,27 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         if self.permissions.checks_order() {
             self.check_order(&mut pass, &letters).await?;
         }
+        drop(letters);
 
         for offsets in &batches {
+            pass.order.forget_before(offsets[0]);
+
             // Read what the sink has written in the meantime before taking the lock, so that little is left
             // to read under it.
-            if pass.log.is_some()
+            if pass.read_until.is_some()
                 && let Some(now) = self.timed(self.letters.history(place)).await?
             {
                 self.read_log(&mut pass, now.offset).await?;
             }
             let contents = self.timed(self.letters.contents(place, offsets)).await?;
             if self.permissions.checks_order() {
-                self.require_unchanged(&pass, &records(place, &contents)?).await?;
+                self.begin_batch(&mut pass, &records(place, &contents)?).await?;
             }
             self.write(&mut pass, contents).await?;
             self.publish_progress();
         }
-        Ok(())
-    }
 
-    /// Compares the dead letters with the later records that were written, up to the stored offset.
-    async fn check_order(
-        &self,
-        pass: &mut PartitionReplay<K>,
-        letters: &[DeadLetterMetadata],
-    ) -> Result<(), Failure> {
-        let filter = ReadPasses::filter(&self.settings.group, &pass.place);
-        pass.passes = ReadPasses::new(&self.timed(self.letters.read_events(&filter)).await?);
-
-        let replaced_at = if self.letters.records_replaced_logs() {
-            pass.passes.replaced_at
-        } else {
-            pass.history.resets.iter().map(|(at, _)| *at).max()
-        };
-        let of_earlier_log = letters.iter().filter(|letter| Some(letter.last_seen) <= replaced_at);
-        pass.order =
-            ReplayOrder::new(of_earlier_log.map(|letter| letter.offset).collect(), self.permissions.force);
-
-        for offsets in self.batches(letters) {
-            let part = self.records(&pass.place, &offsets).await?;
-            for (letter, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
-                pass.order.expect(&letter, &touches);
-            }
-        }
-
-        if let Some(first) = pass.order.first_offset() {
-            self.read_replayed_letters(pass, first).await?;
-            pass.log = self.log(pass, first).await?;
-            self.read_log(pass, pass.history.offset).await?;
-        }
-        warn_about_unchecked_letters(&pass.place, &pass.order);
-        Ok(())
-    }
-
-    /// Records which dead letters are superseded by others that were replayed. A replay has written the
-    /// stored content, which may differ from the log or be gone from it.
-    async fn read_replayed_letters(&self, pass: &mut PartitionReplay<K>, from: i64) -> Result<(), Failure> {
-        let filter = DeadLetterFilter { status: Some(REPLAYED.to_owned()), ..DeadLetterFilter::default() };
-        let mut replayed = self.list(&filter, &pass.place, Interval { from, ..EVERY_OFFSET }).await?;
-        replayed.retain(|letter| !pass.history.went_back_before(letter));
-
-        for offsets in self.batches(&replayed) {
-            let part = self.records(&pass.place, &offsets).await?;
-            for (letter, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
-                pass.order.note_record(&letter, &touches, Written::Yes);
-            }
-        }
-        Ok(())
-    }
-
-    /// Fails if a dead letter was corrected, or has become readable, after its order was checked.
-    async fn require_unchanged(&self, pass: &PartitionReplay<K>, letters: &Part) -> Result<(), Failure> {
-        let touches = self.touches(&pass.sink, letters).await?;
-        if letters.records().zip(touches).any(|(letter, touches)| pass.order.has_changed(&letter, &touches)) {
-            return Err(Failure::new(Class::Transient, "a dead letter has changed during the replay"));
-        }
+        self.log = pass.log;
         Ok(())
     }
 
@@ -296,8 +256,10 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             sink,
             history,
             order: ReplayOrder::default(),
+            bad_letters: BadLetters::default(),
             passes: ReadPasses::default(),
-            log: None,
+            log: self.log.take(),
+            read_until: None,
         }))
     }
 
@@ -329,58 +291,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         }
     }
 
-    /// Opens the log at the offset `first`, or at its start if that is later. Returns `None` if the topic was
-    /// recreated or truncated.
-    async fn log(&self, pass: &PartitionReplay<K>, first: i64) -> Result<Option<(LogReader, i64)>, Failure> {
-        let monitor =
-            Monitor::new(&self.settings.properties().map_err(log_read_failure)?).map_err(log_read_failure)?;
-        for topic in monitor.topics(&[Arc::clone(&pass.place.topic)]).await.map_err(log_read_failure)? {
-            let stored = &pass.history.topic_id;
-            match topic.state {
-                TopicState::Exists { id, .. } if stored.is_none() || id == *stored => {}
-                TopicState::Exists { .. } | TopicState::Unknown => return Ok(None),
-                TopicState::Error(reason) => return Err(log_read_failure(reason)),
-            }
-        }
-        let mut ends = monitor.ends(std::slice::from_ref(&pass.place)).await.map_err(log_read_failure)?;
-        let ends = ends.pop().transpose().map_err(log_read_failure)?;
-        let Some(ends) = ends.filter(|ends| ends.high_watermark >= pass.history.offset) else {
-            return Ok(None);
-        };
-        let reader = monitor.log_reader(&self.settings.group, &pass.place).map_err(log_read_failure)?;
-        Ok(Some((reader.inflating(self.schemas.is_glue()), first.max(ends.log_start))))
-    }
-
-    /// Reads the log up to the stored offset `to`, and records which dead letters are superseded.
-    pub(super) async fn read_log(&self, pass: &mut PartitionReplay<K>, to: i64) -> Result<(), Failure> {
-        let Some((log, from)) = pass.log.as_mut().filter(|(_, from)| *from < to) else { return Ok(()) };
-        let mut within = Interval { from: *from, to };
-        let mut letters = self.list(&DeadLetterFilter::default(), &pass.place, within).await?;
-        // After a reset, the record at such an offset was read again, and may even belong to another log.
-        letters.retain(|letter| !pass.history.went_back_before(letter));
-        let letters: HashSet<i64> = letters.into_iter().map(|letter| letter.offset).collect();
-
-        log.begin(within.from).map_err(log_read_failure)?;
-        while let Some(part) = log.next(&mut within).await.map_err(log_read_failure)? {
-            for (record, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
-                pass.order.note_in_log(&record);
-                if !letters.contains(&record.offset()) {
-                    pass.order.note_record(&record, &touches, pass.passes.written(record.offset()));
-                }
-            }
-        }
-        *from = to;
-        Ok(())
-    }
-
-    async fn touches(&self, sink: &K, part: &Part) -> Result<Vec<Touches>, Failure> {
-        let records: Vec<Record<'_>> = part.records().collect();
-        let ask = || records.iter().map(|record| sink.touches(record)).collect();
-        self.schemas.answer(&records, ask).await
-    }
-
     /// Splits the dead letters into transactions, and returns the offsets of each.
-    fn batches(&self, letters: &[DeadLetterMetadata]) -> Vec<Vec<i64>> {
+    pub(super) fn batches(&self, letters: &[DeadLetterMetadata]) -> Vec<Vec<i64>> {
         let limits = self.settings.batch;
         let rows = limits.rows.min(BATCH_MAX).min(self.store.batch_records_max().unwrap_or(usize::MAX));
         let (mut batches, mut bytes) = (Vec::<Vec<i64>>::new(), 0);
@@ -415,11 +327,20 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         }
     }
 
-    async fn records(&self, place: &TopicPartition, offsets: &[i64]) -> Result<Part, Failure> {
+    pub(super) async fn records(&self, place: &TopicPartition, offsets: &[i64]) -> Result<Part, Failure> {
         records(place, &self.timed(self.letters.contents(place, offsets)).await?)
     }
 
-    pub(super) fn leave(&mut self, place: &TopicPartition, offset: i64, obstacle: NotReplayedReason) {
+    pub(super) fn leave(&mut self, place: &TopicPartition, offset: i64, mut obstacle: NotReplayedReason) {
+        if self.report.left.len() >= FULL_MESSAGES_MAX
+            && let NotReplayedReason::StillBad(bad) = &mut obstacle
+        {
+            let hash = self.first_with_message.hasher().hash_one(&bad.message);
+            match *self.first_with_message.entry(hash).or_insert(offset) {
+                first if first == offset => bad.message.shrink_to_fit(),
+                first => bad.message = format!("as at offset {first}"),
+            }
+        }
         self.report.left.insert((place.clone(), offset), obstacle);
     }
 
@@ -454,31 +375,4 @@ fn duplication_risk(letter: &DeadLetterMetadata, history: &OffsetHistory) -> Opt
         return Some(NotReplayedReason::Ahead(history.offset));
     }
     history.went_back_before(letter).then_some(NotReplayedReason::ReadAgain)
-}
-
-fn warn_about_unchecked_letters(place: &TopicPartition, order: &ReplayOrder) {
-    if let letters @ 1.. = order.unconfirmed().count() {
-        log_partition!(
-            warn,
-            place,
-            "{place}: {letters} of the dead letters are no longer in the topic. They cannot overwrite a higher \
-             version, but a later record with the same version may have gone unnoticed"
-        );
-    }
-
-    if let letters @ 1.. = order.unchecked {
-        log_partition!(
-            warn,
-            place,
-            "{place}: {letters} of the dead letters have no Kafka key, and the sink cannot tell which rows \
-             they change. They may overwrite the changes of later records"
-        );
-    }
-}
-
-fn log_read_failure(why: impl std::fmt::Display) -> Failure {
-    Failure::fatal(format!(
-        "the topic cannot be read to check for newer records with the same keys: {why}. If the topic is \
-         lost, --force alone skips this check, and can overwrite newer rows"
-    ))
 }

@@ -39,9 +39,13 @@ pub enum NotReplayedReason {
     Duplicate,
     /// An operator has paused the record's partition.
     Paused,
-    /// The later record at this offset may have been applied to the same row. Its rows cannot be determined,
-    /// or a reset jumped over it.
+    /// The later record at this offset may have been applied to the same row. The rows of one of the two
+    /// cannot be determined, or a reset jumped over the later one.
     MaybeSuperseded(i64),
+    /// The compacted topic lacks this later offset, whose record may have been applied to the same row.
+    MaybeCompacted(i64),
+    /// The earlier dead letter at this offset is still bad, and this one would supersede it.
+    EarlierLetter(i64),
 }
 
 impl NotReplayedReason {
@@ -50,7 +54,8 @@ impl NotReplayedReason {
         match self {
             Self::StillBad(_) => "still_bad",
             Self::Superseded(_) => "superseded",
-            Self::MaybeSuperseded(_) => "maybe_superseded",
+            Self::MaybeSuperseded(_) | Self::MaybeCompacted(_) => "maybe_superseded",
+            Self::EarlierLetter(_) => "earlier_letter",
             Self::LogGone => "log_gone",
             Self::Ahead(_) => "ahead",
             Self::ReadAgain => "read_again",
@@ -85,8 +90,19 @@ impl fmt::Display for NotReplayedReason {
             ),
             Self::MaybeSuperseded(by) => write!(
                 f,
-                "the newer record at offset {by} may have changed the same row. Either its rows cannot be \
-                 determined, or a reset jumped over it. Compare the row with that record. {DISCARD_OR_FORCE}"
+                "the newer record at offset {by} may have changed the same row. Either the rows of one of the \
+                 two cannot be determined, or a reset jumped over the newer one. Compare the row with that \
+                 record. {DISCARD_OR_FORCE}"
+            ),
+            Self::MaybeCompacted(missing) => write!(
+                f,
+                "the compacted topic has no record at the later offset {missing}. A record with another Kafka key \
+                 may have changed the same row there. Compare the dead letter with its row. {DISCARD_OR_FORCE}"
+            ),
+            Self::EarlierLetter(earlier) => write!(
+                f,
+                "it waits for the earlier dead letter at offset {earlier}, which is still bad and would be \
+                 superseded. Fix that one and replay both, or discard it, which loses its data"
             ),
             Self::LogGone => write!(
                 f,

@@ -36,7 +36,9 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     ) -> Result<(), Failure> {
         let (mut waiting, mut suspected) = (vec![letters], false);
         while let Some(mut letters) = waiting.pop() {
-            self.take_out(&pass.place, &mut letters, |offset| pass.order.obstacle(offset));
+            self.take_out(&pass.place, &mut letters, |offset| {
+                pass.order.obstacle(offset).or_else(|| pass.bad_letters.hold_back(offset))
+            });
             let Some(first) = letters.first().map(|first| first.offset) else { continue };
 
             let bad = match self.transaction(pass, &letters, suspected).await {
@@ -66,6 +68,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                 continue;
             }
 
+            bad.iter().for_each(|bad| pass.bad_letters.note_bad(bad.offset));
             let mut bad: HashMap<i64, NotReplayedReason> =
                 bad.into_iter().map(|bad| (bad.offset, NotReplayedReason::StillBad(Box::new(bad)))).collect();
             let before = letters.len();

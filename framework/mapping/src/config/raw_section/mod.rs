@@ -317,6 +317,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             has_harmless_triggers: written.harmless_triggers,
             creates: written.create,
             requires_primary_key: false,
+            written_tables: Vec::new(),
             is_read_only: false,
             adds_columns,
             naming: written.names,

@@ -156,9 +156,8 @@ async fn custom_sql_beside_a_table_mapping_does_not_hide_the_rows_of_that_mappin
     let pipeline = pipeline_with_records::<Schema>(COLUMNS, mappings, records).await;
     alter(&pipeline, "ADD extra bigint").await;
 
-    let output = pipeline.cli("dead-letters replay").await;
-    assert!(output.err.contains("2 of the dead letters have no Kafka key"), "{}", output.err);
-    output.assert_failure(4, "1 replayed, 1 left (superseded)");
+    assert_eq!(replay(&pipeline, "", 1).await, "0 replayed, 0 superseded, 1 maybe_superseded");
+    assert_eq!(replay(&pipeline, "--force --except-superseded", 4).await, "1 replayed, 0 superseded");
     assert_eq!(table_contents(&pipeline).await, "1=2 2=1");
 }
 
@@ -176,4 +175,24 @@ async fn later_truncate_supersedes_an_insert() {
 
     assert_eq!(replay(&pipeline, "", 4).await, "1 replayed, 0 superseded");
     assert_eq!(table_contents(&pipeline).await, "2=1");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keyless_dead_letter_of_custom_sql_is_in_doubt_after_any_later_record_unless_it_only_inserts() {
+    for (conflicts, expected, code, rows) in [
+        ("ON CONFLICT (id) DO UPDATE SET v = :v", "1 replayed, 0 maybe_superseded", 4, "2=2 3=30"),
+        ("", "2 replayed", 0, "1=10 2=2 3=30"),
+    ] {
+        let mut pipeline = super::pipeline_with_columns::<Schema>("keyless", 1, COLUMNS, "").await;
+        let table = pipeline.topic.clone();
+        pipeline.sink_lines += &format!("table.sql = 'INSERT INTO \"{table}\" VALUES (:id, :v) {conflicts}'");
+        alter(&pipeline, "ADD CONSTRAINT small CHECK (v < 10)").await;
+        let records = [(1, 10), (2, 2), (3, 30)].map(|(id, v)| keyless(json!({ "id": id, "v": v })));
+        pipeline.kafka.produce(&table, records).await;
+        pipeline.run_until_end().await;
+        alter(&pipeline, "DROP CONSTRAINT small").await;
+
+        assert_eq!(replay(&pipeline, "", code).await, expected);
+        assert_eq!(table_contents(&pipeline).await, rows);
+    }
 }

@@ -3,14 +3,17 @@
 //! The Kafka key of most records is also their row's key. The modules `later_records` and `random` test the
 //! cases in which only the sink can tell which rows a record changes.
 
+mod compaction;
 mod corrections;
 mod deleting;
+mod earlier_letters;
 mod faults;
 mod kills;
 mod known_records;
 mod later_records;
 mod order;
 mod random;
+mod sizes;
 mod subcommands;
 
 use oncesink_test_support::kafka::Record;

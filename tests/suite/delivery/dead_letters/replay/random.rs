@@ -2,7 +2,7 @@
 //!
 //! The reference applies all written records in the order of their offsets. The table must equal it after
 //! every replay, so no replay may undo a later record. A replay must also write every dead letter that is
-//! valid and not superseded.
+//! valid and not superseded, unless it has to wait for an earlier one.
 //!
 //! `ONCESINK_TEST_SEEDS` chooses the seeds, as in `7` or `0..300`. The remainder of a seed divided by three
 //! chooses its database, and the quotient chooses its table mapping.
@@ -275,6 +275,25 @@ impl<P: TestDatabase> History<P> {
         )
     }
 
+    /// Returns the offsets of the pending dead letters of the same row that precede one, and are still bad.
+    fn earlier_bad_letters(&self, offset: usize) -> impl Iterator<Item = usize> {
+        (0..offset).filter(move |earlier| {
+            let (change, status) = &self.log[*earlier];
+            *status == Status::Pending && change.row == self.log[offset].0.row && !self.is_valid(change)
+        })
+    }
+
+    /// Returns whether writing a dead letter would certainly supersede an earlier one that could still be
+    /// fixed.
+    fn must_wait(&self, offset: usize) -> bool {
+        let shows_row =
+            |earlier: usize| self.has_kafka_keys || self.log[earlier].0.fault != Some(Fault::InvalidJson);
+        self.mapping != Mapping::Totals
+            && self
+                .earlier_bad_letters(offset)
+                .any(|earlier| shows_row(earlier) && !self.is_superseded(earlier))
+    }
+
     async fn replay(&mut self, offsets: Vec<usize>) {
         if offsets.is_empty() {
             return;
@@ -288,10 +307,13 @@ impl<P: TestDatabase> History<P> {
         let mut wrong = Vec::new();
         for offset in offsets {
             let obstacle = left.get(&offset).copied();
+            let is_waiting =
+                obstacle == Some("earlier_letter") && self.earlier_bad_letters(offset).next().is_some();
             let is_right = match (self.is_valid(&self.log[offset].0), self.is_superseded(offset)) {
-                (true, false) => obstacle.is_none(),
+                (true, false) if obstacle.is_some() => is_waiting,
+                (true, false) => !self.must_wait(offset),
                 (true, true) => obstacle == Some("superseded"),
-                (false, _) => matches!(obstacle, Some("still_bad" | "superseded")),
+                (false, _) => is_waiting || matches!(obstacle, Some("still_bad" | "superseded")),
             };
             wrong.extend((!is_right).then_some((offset, obstacle)));
             if obstacle.is_none() {

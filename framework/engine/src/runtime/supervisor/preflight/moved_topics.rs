@@ -20,6 +20,8 @@ use crate::model::tables::{OtherGroupOffset, TargetTable};
 use crate::runtime::supervisor::starts;
 use crate::runtime::supervisor::table_owners::would_duplicate;
 
+/// The name that all custom statements have in the stored offsets.
+const CUSTOM_SQL: &str = "sql";
 const MOVING_A_TOPIC: &str = "docs/operations/moving.md#moving-a-topic-to-another-sink";
 
 /// The topics that other groups have written, each with its message.
@@ -27,7 +29,7 @@ const MOVING_A_TOPIC: &str = "docs/operations/moving.md#moving-a-topic-to-anothe
 pub(super) struct MovedTopics {
     /// The other group has written one of the tables that this sink would write.
     pub(super) refused: BTreeMap<Arc<str>, String>,
-    /// Both sinks run custom SQL, and the tables of one of them are unknown.
+    /// One of the sinks runs custom SQL whose tables are unknown.
     pub(super) doubtful: BTreeMap<Arc<str>, String>,
 }
 
@@ -73,7 +75,7 @@ impl<S: Store> MoveCheck<'_, S> {
             others.retain(|other| !other.row.is_of_other_cluster(cluster_id));
             others.retain(|other| common_table(&ours, other).is_some() || has_unknown_tables(&ours, other));
             self.retain_reread(&topic, &mut others).await?;
-            if others.is_empty() || !self.has_foreign_rows(sink, &topic).await? {
+            if others.is_empty() || !self.has_foreign_rows(sink, &topic, &ours, &others).await? {
                 continue;
             }
 
@@ -90,7 +92,8 @@ impl<S: Store> MoveCheck<'_, S> {
                 let reason = message(other, &format!("to {table}, so its records would be applied twice"));
                 moved.refused.insert(topic, reason);
             } else {
-                let warning = message(&others[0], "with custom SQL, possibly to the same tables");
+                let means = if runs_sql(&others[0]) { "with custom SQL" } else { "to this database" };
+                let warning = message(&others[0], &format!("{means}, possibly to the same tables"));
                 moved.doubtful.insert(topic, warning);
             }
         }
@@ -144,8 +147,19 @@ impl<S: Store> MoveCheck<'_, S> {
     }
 
     /// Returns whether the topic's tables may have rows, although this group has not written the topic.
-    async fn has_foreign_rows<K: Sink<S>>(&self, sink: &K, topic: &Arc<str>) -> Result<bool, Failure> {
+    async fn has_foreign_rows<K: Sink<S>>(
+        &self,
+        sink: &K,
+        topic: &Arc<str>,
+        ours: &[TargetTable],
+        others: &[OtherGroupOffset],
+    ) -> Result<bool, Failure> {
+        // A mapping that expects rows looks for offsets that name its table. Those of custom SQL name none.
+        let expects_rows = |table: &TargetTable| table.can_duplicate && !table.must_start_empty;
+        let is_unnamed = others.iter().any(runs_sql) && ours.iter().any(expects_rows);
+
         let may_have_rows = match would_duplicate(&**self.store, sink, topic).await {
+            Ok(false) if is_unnamed => true,
             Err(failure) if is_denied(&failure) => true,
             answer => answer?,
         };
@@ -156,25 +170,33 @@ impl<S: Store> MoveCheck<'_, S> {
     }
 }
 
-/// Returns those of our tables that a repeated record can harm, and that the other group's offsets name. All
-/// custom statements have the same name there.
-fn named_by<'t>(ours: &'t [TargetTable], other: &OtherGroupOffset) -> impl Iterator<Item = &'t TargetTable> {
-    ours.iter().filter(|table| table.can_duplicate && other.row.fills(&table.name))
+/// Returns whether the other group's offsets belong to a custom statement.
+fn runs_sql(other: &OtherGroupOffset) -> bool {
+    other.row.fills(CUSTOM_SQL)
 }
 
-/// Describes a table that both groups are known to write.
+/// Returns a table that both groups are known to write, and that a repeated record can harm.
 fn common_table<'t>(ours: &'t [TargetTable], other: &OtherGroupOffset) -> Option<&'t str> {
-    named_by(ours, other).find_map(|table| match &table.access {
-        TableAccess::Inserts(name) | TableAccess::Changes(name) => Some(name.as_str()),
-        TableAccess::SqlNaming(_) if other.access.contains(&table.access) => {
-            Some("the tables of this sink's custom SQL")
+    let is_written_by_sql =
+        |name: &str| runs_sql(other) && other.access.iter().any(|access| access.is_sql_that_writes(name));
+    let is_mapped = |name: &str| other.row.tables().any(|table| table.to_lowercase() == name);
+
+    ours.iter().filter(|table| table.can_duplicate).find_map(|table| match &table.access {
+        TableAccess::Inserts(name) | TableAccess::Changes(name) => {
+            (other.row.fills(name) || is_written_by_sql(name)).then_some(name.as_str())
         }
-        TableAccess::SqlNaming(_) | TableAccess::AnyTable => None,
+        TableAccess::SqlNaming(names) => {
+            names.iter().map(String::as_str).find(|name| is_mapped(name) || is_written_by_sql(name))
+        }
+        TableAccess::AnyTable => None,
     })
 }
 
 /// Returns whether the tables of our custom statement, or of the other group's, are unknown.
 fn has_unknown_tables(ours: &[TargetTable], other: &OtherGroupOffset) -> bool {
-    let is_other_unknown = other.access.is_empty() || other.access.contains(&TableAccess::AnyTable);
-    named_by(ours, other).any(|table| is_other_unknown || table.access == TableAccess::AnyTable)
+    let names_tables = other.access.iter().any(|access| matches!(access, TableAccess::SqlNaming(_)));
+    let is_other_unknown =
+        runs_sql(other) && (!names_tables || other.access.contains(&TableAccess::AnyTable));
+    ours.iter()
+        .any(|table| table.can_duplicate && (is_other_unknown || table.access == TableAccess::AnyTable))
 }

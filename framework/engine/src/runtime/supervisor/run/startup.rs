@@ -215,6 +215,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             schemas: settings.schemas.clone(),
             monitor: self.checked.monitor.clone(),
             inbox: settings.dedupe.as_ref().map(|dedupe| writer::DedupeState::new(dedupe, &settings.group)),
+            swaps: Arc::clone(&self.checked.swaps),
             bad_record_log: Arc::default(),
             retry_waits: Arc::clone(&self.live.retry_waits),
             after_commit: Arc::new(AfterCommitQueue::new(&settings.name, settings.timeout)),
@@ -327,7 +328,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             spawn(foreign_members.watch()),
             spawn(lag_ages::watch(checked.monitor.clone(), Arc::clone(&settings.group), Arc::clone(live))),
             spawn(Arc::clone(&checked.completeness).watch(Arc::clone(store), watch_list.clone())),
-            spawn(TableConflictWatcher::new(settings, store).watch()),
+            spawn(TableConflictWatcher::new(settings, store, &checked.swaps).watch()),
         ]
     }
 

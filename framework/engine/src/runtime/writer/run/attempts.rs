@@ -54,6 +54,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             gate: Arc::clone(&self.gate),
             policy: self.settings.policy,
             inbox: self.settings.inbox.clone(),
+            swaps: Some(Arc::clone(&self.settings.swaps)),
             must_reopen_sink: false,
             call_max: self.settings.call_max,
             next_sink_number: self.last_sink_number,

@@ -114,6 +114,7 @@ impl ScriptedStore {
             gate: Arc::clone(&self.gate),
             policy: self.policy,
             inbox: None,
+            swaps: None,
             must_reopen_sink: false,
             call_max: Duration::from_millis(200),
             next_sink_number: 1,

@@ -1,0 +1,226 @@
+//! Reads what a replay must know about the order of a partition's dead letters: the later records that were
+//! written, and the earlier dead letters that are still bad.
+
+use std::collections::HashSet;
+
+use super::log::{ReplayLog, read_failure};
+use super::order::ReplayOrder;
+use super::passes::{ReadPasses, Written};
+use super::replay::{DeadLetterReplay, PartitionReplay};
+use super::{DeadLetterFilter, DeadLetterMetadata, EVERY_OFFSET, NEW, NotReplayedReason, REPLAYED};
+use crate::model::batch::{Batch, Part};
+use crate::model::error::{Class, Failure, Reason, SinkError};
+use crate::model::position::{Interval, after};
+use crate::model::preview::Touches;
+use crate::model::record::Record;
+use crate::model::sink::Sink;
+use crate::model::store::Store;
+use crate::util::partition_log::log_partition;
+
+impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
+    /// Compares the dead letters with the later records that were written, up to the stored offset.
+    pub(super) async fn check_order(
+        &self,
+        pass: &mut PartitionReplay<K>,
+        letters: &[DeadLetterMetadata],
+    ) -> Result<(), Failure> {
+        let filter = ReadPasses::filter(&self.settings.group, &pass.place);
+        pass.passes = ReadPasses::new(&self.timed(self.letters.read_events(&filter)).await?);
+
+        let replaced_at = if self.letters.records_replaced_logs() {
+            pass.passes.replaced_at
+        } else {
+            pass.history.resets.iter().map(|(at, _)| *at).max()
+        };
+        let of_earlier_log = letters.iter().filter(|letter| Some(letter.last_seen) <= replaced_at);
+        pass.order =
+            ReplayOrder::new(of_earlier_log.map(|letter| letter.offset).collect(), self.permissions.force);
+
+        for offsets in self.batches(letters) {
+            let part = self.records(&pass.place, &offsets).await?;
+            for (letter, touches) in part.records().zip(self.letter_touches(&pass.sink, &part).await?) {
+                pass.order.expect(&letter, &touches);
+            }
+        }
+
+        let Some(first) = pass.order.first_offset() else { return Ok(()) };
+        self.read_replayed_letters(pass, first).await?;
+        self.open_log(pass, letters, first).await?;
+        self.read_log(pass, pass.history.offset).await?;
+        self.find_bad_letters(pass, letters).await?;
+
+        if let (place, letters @ 1..) = (&pass.place, pass.order.unconfirmed().count()) {
+            log_partition!(
+                warn,
+                place,
+                "{place}: {letters} of the dead letters are no longer in the topic. They cannot overwrite a higher \
+                 version, but a later record with the same version may have gone unnoticed"
+            );
+        }
+        Ok(())
+    }
+
+    /// Records which dead letters are superseded by others that were replayed. A replay has written the
+    /// stored content, which may differ from the log or be gone from it.
+    async fn read_replayed_letters(&self, pass: &mut PartitionReplay<K>, from: i64) -> Result<(), Failure> {
+        let filter = DeadLetterFilter { status: Some(REPLAYED.to_owned()), ..DeadLetterFilter::default() };
+        let mut replayed = self.list(&filter, &pass.place, Interval { from, ..EVERY_OFFSET }).await?;
+        replayed.retain(|letter| !pass.history.went_back_before(letter));
+
+        for offsets in self.batches(&replayed) {
+            let part = self.records(&pass.place, &offsets).await?;
+            for (letter, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
+                pass.order.note_record(&letter, &touches, Written::Yes);
+            }
+        }
+        Ok(())
+    }
+
+    /// Opens the log at the offset `first`, or at its start if that is later. If it is compacted, this also
+    /// notes which of the dead letters need all of its later records.
+    async fn open_log(
+        &self,
+        pass: &mut PartitionReplay<K>,
+        letters: &[DeadLetterMetadata],
+        first: i64,
+    ) -> Result<(), Failure> {
+        let log = match &mut pass.log {
+            Some(log) => log,
+            None => pass.log.insert(ReplayLog::new(self.settings, &pass.place, self.schemas.is_glue())?),
+        };
+        pass.read_until = log.open(&pass.place, &pass.history).await?.map(|start| first.max(start));
+        if pass.read_until.is_none() || !K::IS_BUILT_IN || !log.is_compacted(&pass.place.topic).await? {
+            return Ok(());
+        }
+
+        for offsets in self.batches(letters) {
+            let part = self.records(&pass.place, &offsets).await?;
+            let answers = self.ask(&part, |letter| pass.sink.has_row_key_only_in_value(letter)).await?;
+            for (letter, _) in part.records().zip(answers).filter(|(_, is_only_in_value)| *is_only_in_value) {
+                pass.order.expect_whole_log(letter.offset());
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the log up to the stored offset `to`, and records which dead letters are superseded.
+    pub(super) async fn read_log(&self, pass: &mut PartitionReplay<K>, to: i64) -> Result<(), Failure> {
+        let (Some(log), Some(from)) = (&mut pass.log, pass.read_until.filter(|from| *from < to)) else {
+            return Ok(());
+        };
+        let mut within = Interval { from, to };
+        let mut letters = self.list(&DeadLetterFilter::default(), &pass.place, within).await?;
+        // After a reset, the record at such an offset was read again, and may even belong to another log.
+        letters.retain(|letter| !pass.history.went_back_before(letter));
+        let letters: HashSet<i64> = letters.into_iter().map(|letter| letter.offset).collect();
+
+        // A missing record matters only if it may have been written.
+        let note_gap = |order: &mut ReplayOrder, gap: std::ops::Range<i64>| {
+            let matters =
+                |offset: &i64| !letters.contains(offset) && pass.passes.written(*offset) != Written::No;
+            gap.rev().find(matters).into_iter().for_each(|missing| order.note_missing(missing));
+        };
+
+        let mut next = from;
+        log.reader.begin(from).map_err(read_failure)?;
+        while let Some(part) = log.reader.next(&mut within).await.map_err(read_failure)? {
+            for (record, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
+                note_gap(&mut pass.order, next..record.offset());
+                next = after(record.offset());
+
+                pass.order.note_in_log(&record);
+                if !letters.contains(&record.offset()) {
+                    pass.order.note_record(&record, &touches, pass.passes.written(record.offset()));
+                }
+            }
+        }
+
+        note_gap(&mut pass.order, next..to);
+        pass.read_until = Some(to);
+        Ok(())
+    }
+
+    /// Finds the bad ones among the pending dead letters that this replay will not try to write, because they
+    /// are not `selected` or their order is in doubt. Only a write could show that the server or custom code
+    /// accepts one that it has rejected, so such a dead letter counts as bad.
+    async fn find_bad_letters(
+        &self,
+        pass: &mut PartitionReplay<K>,
+        selected: &[DeadLetterMetadata],
+    ) -> Result<(), Failure> {
+        let filter = DeadLetterFilter { status: Some(NEW.to_owned()), ..DeadLetterFilter::default() };
+        let before_last = Interval { from: 0, to: selected.last().map_or(0, |last| last.offset) };
+        let mut untried = self.list(&filter, &pass.place, before_last).await?;
+        untried.retain(|letter| match pass.order.obstacle(letter.offset) {
+            _ if pass.history.went_back_before(letter) => false,
+            Some(obstacle) => !matches!(obstacle, NotReplayedReason::Superseded(_)),
+            None => selected.binary_search_by_key(&letter.offset, |selected| selected.offset).is_err(),
+        });
+
+        let needs_write = untried.iter().filter(|letter| is_found_by_write(letter) || !K::IS_BUILT_IN);
+        let mut bad: HashSet<i64> = needs_write.map(|letter| letter.offset).collect();
+
+        for offsets in self.batches(&untried) {
+            let part = self.records(&pass.place, &offsets).await?;
+            pass.bad_letters.begin_batch(part.records().zip(self.letter_touches(&pass.sink, &part).await?));
+
+            if K::IS_BUILT_IN {
+                let batch = Batch::new(vec![part]);
+                let letters = Vec::from_iter(batch.records());
+                match self.schemas.answer(&letters, || pass.sink.encode(&batch).map(drop)).await? {
+                    Ok(()) => {}
+                    Err(SinkError::Bad(records)) => bad.extend(records.iter().map(|record| record.offset)),
+                    // They need a table or a column that only their own replay creates.
+                    Err(SinkError::Failed(_)) => bad.extend(&offsets),
+                }
+            }
+
+            for offset in offsets.into_iter().filter(|offset| bad.contains(offset)) {
+                pass.bad_letters.note_bad(offset);
+            }
+        }
+        Ok(())
+    }
+
+    /// Prepares the decisions about the next dead letters to be written. Fails if one of them was corrected,
+    /// or has become readable, after its order was checked.
+    pub(super) async fn begin_batch(
+        &self,
+        pass: &mut PartitionReplay<K>,
+        letters: &Part,
+    ) -> Result<(), Failure> {
+        let touches = self.letter_touches(&pass.sink, letters).await?;
+        if letters.records().zip(&touches).any(|(letter, touches)| pass.order.has_changed(&letter, touches)) {
+            return Err(Failure::new(Class::Transient, "a dead letter has changed during the replay"));
+        }
+
+        pass.bad_letters.begin_batch(letters.records().zip(touches));
+        Ok(())
+    }
+
+    async fn touches(&self, sink: &K, part: &Part) -> Result<Vec<Touches>, Failure> {
+        self.ask(part, |record| sink.touches(record)).await
+    }
+
+    async fn letter_touches(&self, sink: &K, part: &Part) -> Result<Vec<Touches>, Failure> {
+        self.ask(part, |letter| sink.letter_touches(letter)).await
+    }
+
+    /// Asks the sink about each record, and fetches the schemas that it needs for that.
+    async fn ask<T: Send>(
+        &self,
+        part: &Part,
+        question: impl Fn(&Record<'_>) -> T + Send + Sync,
+    ) -> Result<Vec<T>, Failure> {
+        let records: Vec<Record<'_>> = part.records().collect();
+        self.schemas.answer(&records, || records.iter().map(&question).collect()).await
+    }
+}
+
+/// Returns whether a dead letter was rejected for a reason that encoding it does not show.
+fn is_found_by_write(letter: &DeadLetterMetadata) -> bool {
+    use Reason::{Check, ForeignKey, MissingRow, Rejected, ServerData, Trigger, Unique};
+
+    let reasons = [MissingRow, Unique, ForeignKey, Check, Trigger, ServerData, Rejected];
+    reasons.iter().any(|reason| reason.code() == letter.reason)
+}
