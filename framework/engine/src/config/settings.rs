@@ -49,6 +49,7 @@ pub(crate) struct SinkConfig {
     pub(crate) shares_memory: bool,
     pub(crate) sets_batch_bytes: bool,
     pub(crate) bad_records_max: Option<BadRecordsMax>,
+    pub(crate) copies: Vec<super::copies::SinkCopy>,
     pub(crate) dedupe: Option<DedupeOptions>,
     pub(crate) start_group: Option<String>,
     /// It has no effect on a sink that keeps its offsets in Kafka.
@@ -66,6 +67,7 @@ impl SinkConfig {
             shares_memory: sink.shares_memory(),
             sets_batch_bytes: sink.places.batch_bytes.is_some(),
             bad_records_max: sink.bad_records_max,
+            copies: sink.copies.clone(),
             dedupe: sink.dedupe.clone(),
             start_group: sink.start_group.clone(),
             mirror_offsets: sink.mirror_offsets,
@@ -112,6 +114,7 @@ impl From<SinkSettings> for SinkConfig {
             sets_batch_bytes: settings.batch.bytes as u64 != defaults::BATCH_BYTES,
             base: settings,
             bad_records_max: Some(defaults::BAD_RECORDS_MAX),
+            copies: Vec::new(),
             dedupe: None,
             start_group: None,
             mirror_offsets: true,
