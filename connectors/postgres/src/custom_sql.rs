@@ -5,9 +5,10 @@ use oncesink_sql::plan::AcceptedValueKind;
 use oncesink_sql::statement::{NAME, Statement};
 use sqlx::postgres::types::Oid;
 use sqlx::{AssertSqlSafe, Connection, Either, Executor, SqlSafeStr, Statement as _, TypeInfo};
+use uuid::Uuid;
 
 use crate::catalog::{Table, TypeCatalog};
-use crate::parameter_types::{self, ParameterTypes};
+use crate::parameter_types::{self, Evidence, ParameterTypes};
 use crate::statement::single_row;
 use crate::store::Tx;
 use crate::value;
@@ -23,7 +24,14 @@ pub(crate) struct CustomStatement {
 /// Has the server validate a custom statement and report the types of its parameters.
 pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
     let text = statement.text(placeholder);
-    let prepared = tx.sql().prepare(AssertSqlSafe(text.as_str()).into_sql_str()).await?;
+
+    // The signatures are read first, so that a change in between makes the check fail.
+    let is_call = statement.verb == "CALL";
+    let signatures = if is_call { Some(Evidence::of_call(tx, &text).await?) } else { None };
+
+    // A pooler may answer with the description that it has cached for the same text.
+    let unique_text = format!("/* {} */ {text}", Uuid::new_v4());
+    let prepared = tx.sql().prepare(AssertSqlSafe(unique_text).into_sql_str()).await?;
     // Otherwise the driver would return a cached description after a table was altered.
     tx.sql().clear_cached_statements().await?;
     let described = prepared.parameters().and_then(Either::left).unwrap_or_default();
@@ -41,11 +49,11 @@ pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, 
         table.types.push(column_type);
     }
 
-    // PREPARE rejects a CALL, so its types cannot be checked again.
-    if !oids.is_empty() && statement.verb != "CALL" {
+    if !oids.is_empty() {
         let oids = oids.iter().map(|oid| oid.0).collect();
+        let evidence = signatures.unwrap_or(Evidence::Prepared { sql: text, oids });
         let settings = parameter_types::restoring_query(tx).await?;
-        table.parameter_types.push(ParameterTypes { first_column: 0, sql: text, oids, settings });
+        table.parameter_types.push(ParameterTypes { first_column: 0, evidence, settings });
     }
 
     let sql = block_command(&statement, &table, has_result);

@@ -63,7 +63,7 @@ impl<'t> IgnoredConflicts<'t> {
     /// ON CONFLICT clause, so its error names the index. If a trigger suppresses the row, its work is undone.
     pub(super) fn examination(&self, table: &Table, insert: &str) -> Option<String> {
         let Self::Examined(of_ids) = self else { return None };
-        let names = Vec::from_iter(of_ids.iter().map(|index| literal(&index.name))).join(", ");
+        let names = Vec::from_iter(of_ids.iter().map(|index| quote::literal(&index.name))).join(", ");
 
         Some(format!(
             "IF {} THEN DECLARE oncesink_index text; BEGIN {insert}; IF NOT FOUND THEN RAISE unique_violation; END IF; \
@@ -94,8 +94,4 @@ fn may_be_taken(table: &Table, of_ids: &[&ConflictIndex]) -> String {
 
 fn may_read(table: &Table, column: &str) -> bool {
     !table.row_security && table.names(&table.readable_and_insertable).any(|name| name == column)
-}
-
-fn literal(text: &str) -> String {
-    format!("E'{}'", text.replace('\\', "\\\\").replace('\'', "''"))
 }

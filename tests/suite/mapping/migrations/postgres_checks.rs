@@ -77,6 +77,35 @@ async fn all_parameters_are_checked_in_one_round_trip() {
     assert_eq!(round_trips[1], round_trips[0] + 1);
 }
 
+/// The server evaluates the domain's constraint whenever it parses the statement.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pooler_gets_no_statement_twice_and_no_prepare_outside_of_a_block() {
+    let schema = schema_with(
+        "CREATE TABLE t (a integer); CREATE SEQUENCE descriptions; CREATE SEQUENCE blocks; CREATE SEQUENCE others;
+         CREATE FUNCTION count_query() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN
+             IF current_query() ~ '^/\\* [0-9a-f-]{36} \\*/ INSERT' THEN PERFORM nextval('descriptions');
+             ELSIF current_query() ~ '; *(PREPARE|DEALLOCATE)' THEN PERFORM nextval('others');
+             ELSIF current_query() ~ 'DO [^;]*PREPARE' THEN PERFORM nextval('blocks');
+             END IF;
+             RETURN true;
+         END $$;
+         CREATE DOMAIN watched AS integer CHECK (count_query())",
+    )
+    .await;
+    let settings = "ignore_startup_parameters = extra_float_digits, options";
+    let pooler = Pooler::start_with(Servers::shared().await.postgres(), 1, settings, &[]).await;
+    let mapping = r#"sql = '''INSERT INTO t SELECT :a + 0 WHERE '{1}'::watched[] IS NOT NULL AND '$$ \' <> '' -- It's a comment.'''"#;
+
+    let mut writer = connect(&pooler.url(schema.url()), mapping).await.unwrap();
+    assert_eq!(write(&mut writer, &[("1", r#"{"a":1}"#)]).await, Ok(Vec::new()));
+    assert_eq!(rows(&schema).await, ["1"]);
+
+    for (sequence, expected) in [("descriptions", 1), ("blocks", 1), ("others", 0)] {
+        let count = format!("SELECT CASE WHEN is_called THEN last_value ELSE 0 END FROM {sequence}");
+        assert_eq!(schema.number(&count).await, expected, "{sequence}");
+    }
+}
+
 /// The server evaluates the domain's constraint while it prepares the second statement.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cancelled_check_does_not_block_its_session_in_a_pooler() {

@@ -55,7 +55,7 @@ const CASCADE: Migration = Migration {
     rows: &["2 4", "3 2", "4 null"],
 };
 
-const MIGRATIONS: [Migration; 13] = [
+const MIGRATIONS: [Migration; 15] = [
     RETYPED,
     Migration { mapping: "columns.v.sql = ':a'", ..RETYPED },
     Migration {
@@ -85,6 +85,21 @@ const MIGRATIONS: [Migration; 13] = [
         ..RETYPED
     },
     NEW_FUNCTION,
+    Migration {
+        setup: "CREATE TABLE t (v float8); CREATE PROCEDURE \"Put it\"(real) LANGUAGE sql AS 'INSERT INTO t VALUES ($1)'",
+        mapping: "sql = 'call /* A comment. */ \"Put it\" (:a)'",
+        change: "DROP PROCEDURE \"Put it\"; CREATE PROCEDURE \"Put it\"(float8) LANGUAGE sql AS 'INSERT INTO t VALUES ($1)'",
+        batch: &[("", r#"{"a":0.1}"#)],
+        rows: &["0.1", "1"],
+        ..NEW_FUNCTION
+    },
+    Migration {
+        setup: "CREATE TABLE t (v numeric); CREATE FUNCTION f(real) RETURNS numeric LANGUAGE sql AS 'SELECT $1::numeric';
+                CREATE PROCEDURE put(numeric) LANGUAGE sql AS 'INSERT INTO t VALUES ($1)'",
+        mapping: "sql = 'CALL Put(f(:a))'",
+        rows: &["12345.67"],
+        ..NEW_FUNCTION
+    },
     // The expression that changes is not the first one of its table.
     Migration {
         mapping: "columns.n.sql = '0 * :b'\ncolumns.b.constant = 1\ncolumns.v.sql = 'f(:a)'\nby_name = true",
