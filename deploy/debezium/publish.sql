@@ -25,6 +25,10 @@ BEGIN
             RAISE WARNING '% is not copied: it has no primary key', root;
             CONTINUE;
         END IF;
+        IF EXISTS (SELECT FROM pg_index WHERE indrelid = root AND indisprimary AND NOT indimmediate) THEN
+            RAISE WARNING '% is not copied: its primary key is deferrable', root;
+            CONTINUE;
+        END IF;
         FOREACH use_full IN ARRAY ARRAY[true, false] LOOP
             BEGIN
                 EXECUTE format('ALTER PUBLICATION oncesink ADD TABLE ONLY %s', root);
