@@ -31,6 +31,8 @@ pub(crate) struct InspectedTargets {
     /// The keys by which the topics find their rows.
     pub(crate) keys: Vec<TableKeys>,
     pub(crate) warnings: BTreeSet<TableWarning>,
+    /// Whether a table or some of its rows are refused until the session has a time zone.
+    pub(crate) needs_time_zone: bool,
     pub(crate) sharing: SessionSharing,
 }
 
@@ -264,6 +266,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
                 targets,
                 keys: Vec::new(),
                 warnings: BTreeSet::new(),
+                needs_time_zone: false,
                 sharing: SessionSharing::Writer,
                 repetition: Repetition::Harmful,
                 infers_rows: true,
@@ -289,6 +292,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         Ok(InspectedTargets {
             keys: topics.iter().flat_map(|topic| opened.table_keys(topic)).collect(),
             warnings: TableWarning::all(&opened, &targets),
+            needs_time_zone: topics.iter().any(|topic| opened.hazards(topic).needs_time_zone),
             targets,
             sharing,
             repetition,

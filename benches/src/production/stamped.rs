@@ -222,7 +222,7 @@ impl Workload {
 
         if self.kind == Kind::MysqlDeletes {
             return format!(
-                "CREATE TABLE items (k varchar(20) PRIMARY KEY, {columns}, updated_at datetime(6) DEFAULT now(6));
+                "CREATE TABLE items (k varchar(20) PRIMARY KEY, {columns}, updated_at timestamp(6) DEFAULT now(6));
                  {insert} WITH RECURSIVE small (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM small WHERE n < 999)
                  SELECT {values} FROM (SELECT a.n * 1000 + b.n AS n FROM small a, small b) numbers WHERE n < {ROWS};
                  CREATE TRIGGER touch BEFORE UPDATE ON items FOR EACH ROW SET NEW.updated_at = now(6);

@@ -46,6 +46,10 @@ impl Database for Mysql {
         if keys.is_copy() || tx.is_replica() {
             table.objects = catalog::read_objects(tx, &table).await?;
         }
+        if keys.is_copy() && tx.is_replica() {
+            let actions = catalog::disabled_actions(tx, &table).await?;
+            table.objects.extend(actions);
+        }
         if catalog::runs_user_code(tx, &table, keys).await? {
             tx.sql().stop_sharing_sessions();
         }

@@ -101,7 +101,7 @@ impl VerifiableDatabase for Mysql {
         objects.extend(catalog::hidden_triggers(tx, table).await?);
         for trigger in ask(tx, OTHER_TRIGGERS, table).await? {
             if definition::writes_table(&trigger[1], &table.name) {
-                objects.push(TableObject::Trigger { name: trigger[0].clone() });
+                objects.push(TableObject::Trigger { name: trigger[0].clone(), fix: None });
             }
         }
         Ok(objects)

@@ -46,6 +46,9 @@ impl Database for Postgres {
         let mut table = catalog::read(tx, name, section, operations).await?;
 
         let key = if options.key().is_empty() { &table.primary } else { options.key() };
+        if key.is_empty() && matches!(options.mode(), Mode::Upsert | Mode::Update) {
+            catalog::refuse_deferrable_key(tx, &table, section).await?;
+        }
         catalog::check_replica_identity(tx, &table, operations, key).await?;
         if options.is_copy() || tx.is_replica() {
             let objects = catalog::read_objects(tx, &table).await?;

@@ -150,7 +150,7 @@ impl VerifiableDatabase for Postgres {
                 .await?;
         for (name, body) in writers {
             if body.is_none_or(|body| definition::writes_table(&body, &table.name)) {
-                objects.push(TableObject::Trigger { name });
+                objects.push(TableObject::Trigger { name, fix: None });
             }
         }
         Ok(objects)

@@ -94,7 +94,7 @@ impl VerifiableDatabase for Sqlite {
         if !tx.is_replica() {
             let triggers: Vec<(String, String)> = sqlx::query_as(TRIGGERS).fetch_all(tx.sql()).await?;
             let writers = triggers.into_iter().filter(|(_, sql)| definition::writes_table(sql, &table.name));
-            objects.extend(writers.map(|(name, _)| TableObject::Trigger { name }));
+            objects.extend(writers.map(|(name, _)| TableObject::Trigger { name, fix: None }));
         }
         Ok(objects)
     }

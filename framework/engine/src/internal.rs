@@ -144,6 +144,7 @@ pub mod store {
 }
 
 pub mod tables {
+    pub use crate::model::hazards::{CopiedTable, Hazard, HazardCondition, HazardousObject, TopicHazards};
     pub use crate::model::recorded_keys::{RecordedKeys, check_keys};
     pub use crate::model::tables::{
         CONNECTOR_EVENT, DEFAULT_HANDLER_TARGET, GroupTargetTable, OtherGroupOffset, TableOwners,

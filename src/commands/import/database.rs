@@ -241,7 +241,7 @@ fn translate_mysql_zone(given: &mut JdbcParameters, draft: &mut ConfigDraft) -> 
         None if !is_forced => Ok(String::new()),
         Some(name) if !is_forced || name.eq_ignore_ascii_case("SERVER") => {
             Ok("; serverTimezone or connectionTimeZone is dropped, because it does not set the zone of the \
-                sessions. check warns if a table needs session_time_zone"
+                sessions"
                 .to_owned())
         }
         Some(name) if !name.eq_ignore_ascii_case("LOCAL") => {

@@ -15,6 +15,10 @@ impl TomlSectionLines {
         self.0 += &format!("{line}\n");
         line
     }
+
+    pub(super) fn has(&self, key: &str) -> bool {
+        self.0.lines().any(|line| line.split_once(" = ").is_some_and(|(name, _)| name == key))
+    }
 }
 
 /// The sections of the configuration file that `import` is building.

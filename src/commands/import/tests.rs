@@ -203,6 +203,15 @@ fn settings_are_translated_and_secrets_are_not_printed() {
             "connection.url=jdbc:mysql://db/shop?user=u&connectionTimeZone=GMT%2B8&forceConnectionTimeZoneToSession=true",
             "session_time_zone = \"+08:00\"",
         ),
+        ("connection.url=jdbc:postgresql://db/shop", "session_time_zone = \"UTC\""),
+        (
+            "connection.url=jdbc:postgresql://db/shop\nuse.time.zone=Europe/Berlin",
+            "session_time_zone = \"Europe/Berlin\"",
+        ),
+        (
+            "connection.url=jdbc:mysql://u@db/shop\nuse.time.zone=Asia/Shanghai",
+            "session_time_zone = \"+08:00\"",
+        ),
         ("connection.url=jdbc:sqlite:shop.db", "url = \"sqlite:shop.db\""),
         (
             "connection.url=jdbc:postgresql://db/shop?pgbouncer=true&connect_timeout=5",

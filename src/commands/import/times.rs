@@ -31,6 +31,8 @@ pub(super) fn translate_zone(
         Err(why) => return settings.refuse(key, why),
     };
 
+    name_session_zone(settings, draft, &zone);
+
     if vendor == ConnectorVendor::Debezium {
         let line = draft.rows.set("zone", "UTC");
         if !zone.is_utc() {
@@ -50,6 +52,32 @@ pub(super) fn translate_zone(
         draft.rows.set("zone", "UTC");
     }
     settings.take(key, says);
+}
+
+/// Sets the zone in which the database computes defaults and triggers, as far as the settings show it.
+/// `zone` is the one that the connector assumes for the database.
+fn name_session_zone(settings: &mut ConnectorSettings, draft: &mut ConfigDraft, zone: &SessionZone) {
+    let says = match draft.kind {
+        "postgres" => format!(
+            "{}. The connector's sessions have the worker's zone. If that is another, name it instead",
+            draft.target.set("session_time_zone", zone.name())
+        ),
+        "mysql" if draft.target.has("session_time_zone") => return,
+        // An offset needs no time zone tables, and has no hour that repeats.
+        "mysql" => match zone.lasting_offset().filter(|_| !zone.is_utc()) {
+            Some(offset) => format!(
+                "{}. The connector's sessions have the server's zone. If that is another, name it instead",
+                draft.target.set("session_time_zone", offset)
+            ),
+            None => {
+                "the connector's sessions have the server's zone. If a table needs it as session_time_zone, \
+                     check prints that line"
+                    .to_owned()
+            }
+        },
+        _ => return,
+    };
+    settings.remark("(session time zone)", says);
 }
 
 /// Converts the list of fields in which Confluent's sink reads numbers as times since 1970.

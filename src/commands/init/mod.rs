@@ -7,7 +7,8 @@ pub(crate) mod create;
 mod files;
 mod group;
 mod replica;
-pub(crate) mod topics;
+pub(crate) mod time_zone;
+mod topics;
 
 use std::path::Path;
 
@@ -136,11 +137,17 @@ pub(crate) fn run(
     }
     let creator = registry.table_creator(&config.sinks[0])?;
     // If instants are sent as local times, a zone would reject those in the hour that repeats each autumn. It
-    // is then left to `check`, which warns only about the tables that compute times.
+    // is then named only for tables that would be refused without one.
     let is_zone_harmless = !registry.offline(&config.sinks[0])?.dialect().types.has_unzoned_instants;
+    let has_refused_table = || {
+        existing_tables > 0
+            && runtime.block_on(time_zone::needs_time_zone(registry, &config.sinks[0], &names))
+    };
     // A copy gets its times from the source. An earlier file may have been written without the database.
     let needs_zone = !topics.iter().all(SampledTopic::is_copy)
-        && earlier.as_ref().map_or(is_zone_harmless, ExistingInitFiles::has_time_zone);
+        && earlier
+            .as_ref()
+            .map_or_else(|| is_zone_harmless || has_refused_table(), ExistingInitFiles::has_time_zone);
     let zone_hint = if needs_zone {
         target.set_time_zone(runtime.block_on(creator.other_time_zone(&config.sinks[0])))
     } else {

@@ -165,7 +165,7 @@ async fn check_says_how_a_table_with_triggers_is_written<P: TestDatabase>() {
             &UPSERT.replace('}', ", harmless_triggers = true }"),
             "harmless (clamp, touch); records with the same key",
         ),
-        (TOTALS, "With running totals, triggers see each record only if batch.rows is 1"),
+        (TOTALS, "unknown code (clamp); each record is written, in order for each key"),
         (TOTALS, "trigger clamp has code that not every UPDATE runs. If a record adds to n,"),
     ] {
         pipeline.sink_lines = mapping.into();
@@ -199,10 +199,11 @@ async fn run_warns_about_partial_records_if_the_account_cannot_see_triggers() {
     let mut root = Session::open(&pipeline.schema.database.root_url()).await.unwrap();
     root.execute(&format!("GRANT SELECT, INSERT, UPDATE, DELETE ON t TO {name}")).await.unwrap();
 
-    pipeline
-        .cli("check")
-        .await
-        .assert_failure(0, "whether there are triggers; records with the same key are merged");
+    // MariaDB lists triggers for every account.
+    let is_mariadb = pipeline.schema.texts("SELECT version()").await[0].contains("MariaDB");
+    let checked = pipeline.cli("check").await.assert_success();
+    let ways_back = "grant the TRIGGER privilege, or set harmless_triggers = true";
+    assert_eq!(checked.contains(ways_back), !is_mariadb, "{checked}");
 
     for (value, warnings) in [(r#"{"name":"a"}"#, 0), (r#"{"n":1}"#, 1)] {
         pipeline.kafka.produce(&pipeline.topic, [Record::to(0).key("1").value(value)]).await;

@@ -153,26 +153,34 @@ async fn check_and_init_name_the_zone_of_the_database<P: TestDatabaseServer>() {
         pipeline.schema.execute(&format!("ALTER ROLE s_{schema} SET timezone = '{zone}'")).await;
     }
     let option = format!("session_time_zone = \"{zone}\"");
-    let warning = format!("computed for column created, trigger logs. Set {option}");
     produce(&pipeline, [json!({ "id": 1 })]).await;
-    pipeline.cli("check").await.assert_failure(0, &warning);
-    pipeline.cli("run --until-end").await.assert_failure(0, "the sink's sessions use UTC");
-    assert_eq!(hours_ahead(&pipeline, "t", "created").await, 0);
+    pipeline.cli("check").await.assert_failure(3, &format!("would be shifted. Set {option}"));
+    pipeline.cli("check").await.assert_failure(3, "times that are computed for trigger logs");
+    pipeline.cli("run --until-end").await.assert_failure(4, "rows get the same times");
 
     pipeline.target_options = ", session_time_zone = 'UTC'".into();
     let checked = pipeline.cli("check").await.assert_success();
     assert!(!checked.contains("time zone"), "{checked}");
+    pipeline.cli("resume @/0").await.assert_success();
+    pipeline.run_until_end().await;
+    assert_eq!(hours_ahead(&pipeline, "t", "created").await, 0);
 
     let folder = Folder::with_password_of(&pipeline.url);
     let init = format!(
         "oncesink init {} --brokers {} --target '{}'",
         pipeline.topic, pipeline.brokers, pipeline.url
     );
-    let output = folder.assert_output(&init, 0, "wrote").await;
-    // On MySQL, a zone would make the sink reject the instants of one hour each autumn.
-    for text in [output, folder.read("oncesink.toml")] {
-        assert_eq!(text.contains(&option), P::KIND == "postgres", "{text}");
-    }
+    // On MySQL, a zone has limits, so it is named only for a table that needs it.
+    folder.assert_output(&init, 0, "wrote").await;
+    assert_eq!(folder.read("oncesink.toml").contains(&option), P::KIND == "postgres");
+
+    let table = &pipeline.topic;
+    let local = if P::KIND == "mysql" { "datetime" } else { "timestamp" };
+    let ddl = format!("DROP TABLE {table}; CREATE TABLE {table} (id integer, created {local} DEFAULT now())");
+    pipeline.schema.execute(&ddl).await;
+    let folder = Folder::with_password_of(&pipeline.url);
+    folder.assert_output(&init, 0, &option).await;
+    assert!(folder.read("oncesink.toml").contains(&option));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -181,9 +189,9 @@ async fn the_zone_of_a_jdbc_url_does_not_shift_defaults_on_mysql() {
     pipeline.url += "?serverTimezone=Asia/Shanghai";
     produce(&pipeline, [json!({ "id": 1 })]).await;
 
-    pipeline.cli("check").await.assert_failure(0, "have no effect: serverTimezone");
-    pipeline.cli("run --until-end").await.assert_failure(0, "the sink's sessions use UTC");
-    assert_eq!(hours_ahead(&pipeline, "t", "created").await, 0);
+    pipeline.cli("check").await.assert_failure(3, "have no effect: serverTimezone");
+    pipeline.cli("run --until-end").await.assert_failure(4, "The sink's sessions use UTC");
+    assert_eq!(pipeline.schema.count("t").await, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -191,14 +199,15 @@ async fn the_zone_of_a_jdbc_url_does_not_shift_defaults_on_mysql() {
 async fn the_zone_of_a_dedicated_postgres_server_is_found() {
     let server = PostgresServer::start_with(&[("log_timezone", "Asia/Tokyo")]).await;
     let mut pipeline = with_table(TestPipeline::on_postgres(&server, "zone", 1).await).await;
+    produce(&pipeline, [json!({ "id": 1 })]).await;
     pipeline.schema.execute("ALTER SYSTEM SET timezone = 'America/Lima'").await;
-    pipeline.cli("check").await.assert_failure(0, "time zone is America/Lima");
+    pipeline.cli("check").await.assert_failure(3, "time zone is America/Lima");
     // An ordinary role cannot read the server's files.
     pipeline.url = pipeline.schema.account("secret").await;
-    pipeline.cli("check").await.assert_failure(0, "time zone is Asia/Tokyo");
+    pipeline.cli("check").await.assert_failure(3, "time zone is Asia/Tokyo");
     let database = &pipeline.schema.texts("SELECT current_database()::text").await[0];
     pipeline.schema.execute(&format!("ALTER DATABASE {database} SET timezone = 'Asia/Shanghai'")).await;
-    pipeline.cli("check").await.assert_failure(0, "time zone is Asia/Shanghai");
+    pipeline.cli("check").await.assert_failure(3, "time zone is Asia/Shanghai");
 }
 
 /// Returns the statements that give a server the rules of Berlin, and wrongly the same rules for Paris.

@@ -30,6 +30,7 @@ mod sampled_warnings;
 mod schema_files;
 mod server_costs;
 mod shared_upserts;
+mod shifted_times;
 mod tables;
 mod time_warnings;
 mod timestamp_triggers;

@@ -45,24 +45,6 @@ fn timestamp_types<P: TestDatabase>() -> (&'static str, &'static str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn shifted_parameter_of_a_statement_is_reported_until_the_session_has_a_zone() {
-    let mut pipeline = pipeline::<Mysql>("at timestamp NULL", &[r#"{"at":1796040000000}"#]).await;
-    let statement = "table.sql = 'INSERT INTO t VALUES (:at)'\ntable.columns.at.as = 'epoch-ms'\n";
-    let in_zone = |zone: &str| format!("{statement}table.zone = '{zone}'");
-
-    assert!(!check_warns(&mut pipeline, &in_zone("Etc/UTC"), SHIFTED).await);
-    // London has UTC in November, but not in summer.
-    assert!(check_warns(&mut pipeline, &in_zone("Europe/London"), SHIFTED).await);
-    assert!(check_warns(&mut pipeline, &in_zone("+01:00"), SHIFTED).await);
-    assert!(run_warns(&pipeline, SHIFTED).await);
-
-    for zone in ["UTC", "+01:00"] {
-        pipeline.target_options = format!(", session_time_zone = '{zone}'");
-        assert!(!check_warns(&mut pipeline, &in_zone("+01:00"), SHIFTED).await, "{zone}");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn shifted_parameter_of_an_expression_is_reported_only_for_a_timestamp() {
     let value = r#"{"instant":"2026-11-30T12:00:00Z","local":"2026-11-30T12:00:00"}"#;
     let mut pipeline = pipeline::<Mysql>("a timestamp NULL, b datetime", &[value]).await;

@@ -150,7 +150,7 @@ async fn each_row_is_read_once_on_postgres() {
 async fn a_batch_is_one_upsert_on_mysql() {
     const COUNTS: &str = "SELECT count(*), count(DISTINCT at) FROM t";
     let setup = format!(
-        "CREATE TABLE t (ext int PRIMARY KEY, name text, n int, at datetime(6) DEFAULT NOW(6)); {ON_MYSQL}"
+        "CREATE TABLE t (ext int PRIMARY KEY, name text, n int, at timestamp(6) DEFAULT NOW(6)); {ON_MYSQL}"
     );
 
     let mut fixture = Fixture::on_mysql(&setup, UPSERT).await;
@@ -171,7 +171,7 @@ async fn a_batch_is_one_upsert_on_mysql() {
 async fn deletes_keep_their_place_among_the_rows_with_a_natural_key_on_mysql() {
     let setup = format!(
         "CREATE TABLE t (id bigint AUTO_INCREMENT PRIMARY KEY, ext int UNIQUE, name text, n int,
-                         at datetime(6) DEFAULT NOW(6)); {ON_MYSQL}"
+                         at timestamp(6) DEFAULT NOW(6)); {ON_MYSQL}"
     );
     let mut fixture = Fixture::on_mysql(&setup, UPSERT).await;
 

@@ -1,11 +1,13 @@
 //! Which triggers let records be merged, and which values they see. `random::triggers` tries their
 //! combinations.
 
+use oncesink_test_support::Servers;
+use oncesink_test_support::database::Session;
 use oncesink_test_support::sqlite::File;
 
 use super::fixture::{Fixture, UPSERT, row_trigger};
-use crate::harness::schema_in_new_database;
 use crate::harness::writer::migrate;
+use crate::harness::{Account, schema_in_new_database};
 
 /// The check rejects the middle record of [`is_merged`], unless a later one hides it.
 const TABLE: &str = "CREATE TABLE t (ext int PRIMARY KEY, n int CHECK (n <> 2), at timestamp NULL)";
@@ -105,6 +107,55 @@ async fn a_trigger_sees_each_change_of_the_other_tables_of_its_topic() {
 
     fixture.write(THREE_CHANGES).await;
     assert_eq!(fixture.query("SELECT seen FROM t ORDER BY n").await, "1 2 3");
+}
+
+#[tokio::test]
+async fn a_trigger_sees_each_amount_of_a_total_in_the_order_of_the_keys() {
+    const TABLES: &str = "CREATE TABLE t (ext int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0), (2, 0);
+                          CREATE TABLE audit (nr int, ext int, n int);";
+    const LOG: &str = "INSERT INTO audit SELECT count(*), NEW.ext, NEW.n FROM audit;";
+    let on_postgres =
+        format!("{TABLES} GRANT ALL ON audit TO @role; {}", row_trigger("AFTER INSERT OR UPDATE", LOG));
+    let elsewhere = ["INSERT", "UPDATE"]
+        .map(|event| format!("CREATE TRIGGER on_{event} AFTER {event} ON t FOR EACH ROW BEGIN {LOG} END"));
+    let elsewhere = format!("{TABLES} {}", elsewhere.join(";"));
+    let amounts = [(3, 1), (2, 5), (1, 1), (2, -9), (3, 1), (2, 6), (3, 1)]
+        .map(|(ext, n)| (ext, format!(r#""n":{n}"#)));
+
+    for (is_harmless, expected) in [(false, "1:1 2:5 3:1 2:-4 3:2 2:2 3:3"), (true, "1:1 2:2 3:3")] {
+        let mapping = format!("table = {{ columns.n.add = true, harmless_triggers = {is_harmless} }}");
+        let file = File::new("totals");
+        migrate(&file.url()).await;
+
+        for mut fixture in [
+            Fixture::on_postgres(&on_postgres, &mapping).await,
+            Fixture::on_mysql(&elsewhere, &mapping).await,
+            Fixture::new(&file.url(), &file.url(), &elsewhere, &mapping).await,
+        ] {
+            assert!(fixture.write(amounts.iter().map(|(ext, n)| (*ext, n.as_str()))).await.is_empty());
+            assert_eq!(fixture.query("SELECT concat(ext, ':', n) FROM audit ORDER BY nr").await, expected);
+        }
+    }
+}
+
+#[tokio::test]
+async fn an_account_without_the_trigger_privilege_merges_only_if_it_would_see_a_trigger() {
+    const TRIGGER: &str = "CREATE TRIGGER g AFTER UPDATE ON t FOR EACH ROW SET @n = NEW.n;";
+    let totals = "table.columns.n.add = true";
+
+    for (trigger, mapping) in [("", UPSERT), ("", HARMLESS), (TRIGGER, UPSERT), (TRIGGER, totals)] {
+        let database = Servers::shared().await.mysql().await.database("unseen").await;
+        let Account { url, name } = Account::on_mysql(&database).await;
+        let version = Session::open(&url).await.unwrap().texts("SELECT version()").await;
+        let lists_triggers = version[0][0].as_ref().unwrap().contains("MariaDB");
+
+        let setup = format!("{TABLE}; {trigger} GRANT SELECT, INSERT, UPDATE, DELETE ON t TO {name}");
+        let mut fixture = Fixture::new(&database.root_url(), &url, &setup, mapping).await;
+        let expected = mapping == HARMLESS || (lists_triggers && trigger.is_empty());
+        // The second of these amounts gives the total that the check rejects.
+        let changes = if mapping == totals { [THREE_CHANGES[0]; 3] } else { THREE_CHANGES };
+        assert_eq!(fixture.write(changes).await.is_empty(), expected, "{trigger} {mapping}");
+    }
 }
 
 const ACCOUNT: &str =

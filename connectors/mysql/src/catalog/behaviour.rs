@@ -1,27 +1,29 @@
 //! Reads what a table can observe of the statements that write it.
 //!
-//! The server lists triggers only for an account with the TRIGGER privilege. For any other account, every
-//! table is written in the order that a trigger would need.
+//! MySQL lists triggers only for an account with the TRIGGER privilege. For any other account, every table is
+//! written as a trigger would need it. MariaDB lists them for such an account too, but without their code.
 
 use oncesink_sql::internal::definition;
 use oncesink_sql::internal::dialect::MYSQL;
 use oncesink_sql::internal::sink::{NewRowRules, TableBehaviour};
 
 use super::{CatalogTrigger, Table};
+use crate::store::Tx;
 
 /// The table must already have its definition, its columns, its unique indexes and its triggers. `rules`
 /// describes the columns.
-pub(super) fn of(table: &Table, mut rules: NewRowRules, is_replica: bool) -> TableBehaviour {
+pub(super) fn of(table: &Table, mut rules: NewRowRules, tx: &Tx) -> TableBehaviour {
     let mut behaviour = TableBehaviour::default();
     behaviour.triggers = table.triggers.iter().flatten().map(CatalogTrigger::classify).collect();
     behaviour.has_hidden_triggers = table.triggers.is_none();
+    behaviour.may_have_unlisted_triggers = behaviour.has_hidden_triggers && !tx.server().is_mariadb;
     behaviour.conflicts_fire_triggers = behaviour.triggers.iter().any(|trigger| trigger.on_update);
     // A search for one value of the primary key locks only the row, even if that is deleted.
     behaviour.locks_gaps = table.unique.iter().any(|index| index.name != "PRIMARY");
 
     for words in definition::items(&table.definition, &MYSQL) {
         let text = words.join(" ");
-        let parent = referenced_table(&text).filter(|_| !is_replica);
+        let parent = referenced_table(&text).filter(|_| !tx.is_replica());
         let refers_to_itself = parent.as_ref() == Some(&table.name);
         behaviour.parents.extend(parent);
         let is_related = |word: &&str| ["PRIMARY", "UNIQUE", "AUTO_INCREMENT", "nextval"].contains(word);

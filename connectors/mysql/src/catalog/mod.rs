@@ -36,7 +36,7 @@ pub(crate) use charset::{Collation, trimmed};
 #[cfg(feature = "testing")]
 pub(crate) use kind::{CatalogColumnType, NAMES};
 pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
-pub(crate) use objects::{hidden_triggers, read_objects, wasted_ids};
+pub(crate) use objects::{disabled_actions, hidden_triggers, read_objects, wasted_ids};
 pub(crate) use procedures::committing_procedures;
 pub(crate) use read::{RequiredOperations, definition_commands, definition_in, free_table_name, read};
 pub(crate) use time_zone::with_time_zone;

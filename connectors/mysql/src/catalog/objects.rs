@@ -10,10 +10,18 @@ use crate::quote;
 use crate::store::Tx;
 
 const FOREIGN_KEYS: &str = "
-    SELECT CONSTRAINT_NAME, CONCAT(UNIQUE_CONSTRAINT_SCHEMA, '.', REFERENCED_TABLE_NAME), DELETE_RULE, UPDATE_RULE
+    SELECT CONSTRAINT_NAME, CONCAT(UNIQUE_CONSTRAINT_SCHEMA, '.', REFERENCED_TABLE_NAME), DELETE_RULE
       FROM information_schema.REFERENTIAL_CONSTRAINTS
      WHERE CONSTRAINT_SCHEMA = ? AND TABLE_NAME = ?
      ORDER BY 1";
+
+/// Lists the foreign keys with an action in all databases, each with the table that it refers to.
+const ACTIONS: &str = "
+    SELECT CONCAT(UNIQUE_CONSTRAINT_SCHEMA, '.', REFERENCED_TABLE_NAME), CONSTRAINT_NAME,
+           CONCAT(CONSTRAINT_SCHEMA, '.', TABLE_NAME), DELETE_RULE
+      FROM information_schema.REFERENTIAL_CONSTRAINTS
+     WHERE DELETE_RULE NOT IN ('RESTRICT', 'NO ACTION') OR UPDATE_RULE NOT IN ('RESTRICT', 'NO ACTION')
+     ORDER BY 3, 2";
 
 const TRIGGERS: &str = "
     SELECT TRIGGER_NAME
@@ -22,21 +30,16 @@ const TRIGGERS: &str = "
      ORDER BY 1";
 
 pub(crate) async fn read_objects(tx: &mut Tx, table: &Table) -> Result<Vec<TableObject>, sqlx::Error> {
-    let mut objects = Vec::new();
-    for row in sqlx::query(FOREIGN_KEYS).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await? {
-        let name = row.try_get_unchecked(0)?;
-        let rules: [&str; 2] = [row.try_get_unchecked(2)?, row.try_get_unchecked(3)?];
-        if !tx.is_replica() {
-            objects.push(TableObject::ForeignKey { name, parent: row.try_get_unchecked(1)? });
-        } else if rules.iter().any(|rule| !["RESTRICT", "NO ACTION"].contains(rule)) {
-            objects.push(TableObject::DisabledAction { name });
-        }
-    }
+    let mut objects = if tx.is_replica() { Vec::new() } else { foreign_keys(tx, table).await? };
     let triggers = sqlx::query(TRIGGERS).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await?;
     for row in &triggers {
         let name: String = row.try_get_unchecked(0)?;
-        let fix = format!("DROP TRIGGER {}.{};", quote::identifier(&table.schema), quote::identifier(&name));
-        objects.push(TableObject::PersistentTrigger { name, fix });
+        let fix = format!(
+            "DROP TRIGGER IF EXISTS {}.{};",
+            quote::identifier(&table.schema),
+            quote::identifier(&name)
+        );
+        objects.push(TableObject::PersistentTrigger { name, fix, is_deliberate: false });
     }
     if tx.is_replica() && triggers.is_empty() {
         objects.extend(hidden_triggers(tx, table).await?);
@@ -44,6 +47,47 @@ pub(crate) async fn read_objects(tx: &mut Tx, table: &Table) -> Result<Vec<Table
     let secondary = table.unique.iter().filter(|index| index.name != "PRIMARY");
     objects.extend(secondary.map(|index| unique_index(table, index)));
     Ok(objects)
+}
+
+async fn foreign_keys(tx: &mut Tx, table: &Table) -> Result<Vec<TableObject>, sqlx::Error> {
+    let mut objects = Vec::new();
+    for row in sqlx::query(FOREIGN_KEYS).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await? {
+        let (name, parent): (String, String) = (row.try_get_unchecked(0)?, row.try_get_unchecked(1)?);
+        if is_action(row.try_get_unchecked(2)?) {
+            let fix =
+                Some(format!("ALTER TABLE {} DROP FOREIGN KEY {};", table.sql(), quote::identifier(&name)));
+            objects.push(TableObject::DeleteAction {
+                name: name.clone(),
+                parents: vec![parent.clone()],
+                fix,
+            });
+        }
+        objects.push(TableObject::ForeignKey { name, parent });
+    }
+    Ok(objects)
+}
+
+/// Returns the foreign keys with an action that refer to a table. MariaDB opens every table to find them, so
+/// they are read only once in a transaction.
+pub(crate) async fn disabled_actions(tx: &mut Tx, table: &Table) -> Result<Vec<TableObject>, sqlx::Error> {
+    if tx.foreign_key_actions.is_none() {
+        let mut actions = Vec::new();
+        for row in tx.sql().fetch_all(ACTIONS).await? {
+            let (name, child) = (row.try_get_unchecked(1)?, row.try_get_unchecked(2)?);
+            let is_on_delete = is_action(row.try_get_unchecked(3)?);
+            actions
+                .push((row.try_get_unchecked(0)?, TableObject::DisabledAction { name, child, is_on_delete }));
+        }
+        tx.foreign_key_actions = Some(actions);
+    }
+
+    let name = format!("{}.{}", table.schema, table.name);
+    let referring = tx.foreign_key_actions.iter().flatten().filter(|(parent, _)| *parent == name);
+    Ok(referring.map(|(_, action)| action.clone()).collect())
+}
+
+fn is_action(rule: &str) -> bool {
+    !["RESTRICT", "NO ACTION"].contains(&rule)
 }
 
 fn unique_index(table: &Table, index: &UniqueIndex) -> TableObject {

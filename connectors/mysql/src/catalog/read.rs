@@ -161,7 +161,7 @@ pub(crate) async fn read(
 
     table.omissions = Omissions::of(&table);
     read_unique(tx, &mut table).await?;
-    table.behaviour = behaviour::of(&table, rules, tx.is_replica());
+    table.behaviour = behaviour::of(&table, rules, tx);
     table.unsearchable_indexes = super::unique::unsearchable(&table);
     table.cascades = !tx.is_replica() && cascades(tx, &table).await?;
 

@@ -17,7 +17,7 @@ use crate::store::Tx;
 /// The second at which the server's time zone tables end, in January 2038.
 const END_OF_RULES: i64 = i32::MAX as i64;
 
-/// Gives a table or a custom statement the session's zone, or what the warnings about zones need.
+/// Gives a table or a custom statement the session's zone, or what the checks of the zone need.
 pub(crate) async fn with_time_zone(tx: &mut Tx, mut table: Table) -> Result<Table, SinkError> {
     if let Some(zone) = tx.other_time_zone() {
         let computations = computations(tx, &table);
@@ -69,13 +69,15 @@ fn computations(tx: &Tx, table: &Table) -> Vec<Computation> {
     for (column, kind) in table.columns.iter().zip(&table.kinds) {
         let name = quote::identifier(&column.name);
         let Some(words) = items.iter().find(|words| words.first() == Some(&&*name)) else { continue };
-        let clauses =
-            ["DEFAULT", "UPDATE", "AS"].into_iter().filter_map(|word| definition::word_after(words, word));
+        let clauses = ["DEFAULT", "AS"].into_iter().filter_map(|word| definition::word_after(words, word));
         computations.push(Computation::Default {
             column: column.name.clone(),
             sql: Vec::from_iter(clauses).join(" "),
             is_instant: matches!(kind, Some(ColumnType::Timestamp { .. })),
         });
+        if definition::word_after(words, "UPDATE").is_some() {
+            computations.push(Computation::OnUpdate { column: column.name.clone() });
+        }
     }
     for trigger in table.triggers.iter().flatten() {
         computations.push(Computation::Trigger { name: trigger.name.clone(), sql: trigger.body.clone() });

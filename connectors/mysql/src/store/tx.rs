@@ -19,6 +19,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use oncesink_engine::{Class, CommitFailure, Failure, Isolation, Statements, TopicPartition};
 use oncesink_sql::internal::offsets::OwnTableNames;
+use oncesink_sql::internal::replica::TableObject;
 use sqlx::mysql::MySqlRow;
 use sqlx::{AssertSqlSafe, Executor, MySqlConnection, Row};
 use uuid::Uuid;
@@ -58,6 +59,8 @@ pub struct Tx {
     guard: Guard,
     /// The partitions whose offsets this transaction advances.
     pub(super) places: Vec<TopicPartition>,
+    /// The foreign keys with an action, once they have been read. Each has the table that it refers to.
+    pub(crate) foreign_key_actions: Option<Vec<(String, TableObject)>>,
 }
 
 impl Tx {
@@ -70,6 +73,7 @@ impl Tx {
             protection: Protection::Savepoint,
             guard: Guard::default(),
             places: Vec::new(),
+            foreign_key_actions: None,
         }
     }
 

@@ -46,7 +46,10 @@ pub(super) async fn check<'p>(
     // but replacing one can end the sharing of sessions.
     let triggers_matter = steps.len() > 1 || steps.iter().any(|step| !step.table_changes.key.is_empty());
     let mut watched = tables.clone();
-    watched.retain(|table| table.triggers.as_ref().is_some_and(|known| triggers_matter || !known.is_empty()));
+    watched.retain(|table| {
+        let behaviour = &table.behaviour;
+        !behaviour.may_have_unlisted_triggers && (triggers_matter || !behaviour.triggers.is_empty())
+    });
     let first_triggers = commands.len();
     commands.extend(
         watched.iter().map(|table| Command::query(CatalogTrigger::query(&table.schema, &table.name))),

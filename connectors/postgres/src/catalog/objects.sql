@@ -1,5 +1,5 @@
 -- Lists the objects of table $1 and of its partitions that can make a copy wrong. $2 says whether the store is
--- in replica mode. Each row has a kind, a name, another table or a statement, and the columns of an index.
+-- in replica mode. Each row has a kind, a name, another table or a statement, and a list of columns or tables.
 WITH RECURSIVE mode AS (
     SELECT $2 OR current_setting('session_replication_role') = 'replica' AS is_replica
 ), tree AS (
@@ -8,19 +8,51 @@ WITH RECURSIVE mode AS (
     SELECT $1::oid
     UNION
     SELECT UNNEST(ARRAY(SELECT i.inhparent FROM pg_catalog.pg_inherits i WHERE i.inhrelid = a.oid)) FROM ancestors a
+), enforced_keys AS (
+    SELECT k.* FROM mode, pg_catalog.pg_constraint k
+     WHERE NOT is_replica AND k.contype = 'f' AND k.conrelid = ANY ((SELECT oids FROM tree)::oid[])
+       -- The server repeats a foreign key for each partition on either side.
+       AND (SELECT p.conrelid = ANY (oids) FROM tree, pg_catalog.pg_constraint p WHERE p.oid = k.conparentid) IS NOT TRUE
 )
-SELECT CASE WHEN is_replica THEN 'disabled action' ELSE 'foreign key' END, k.conname::text,
+SELECT 'foreign key', k.conname::text,
        (SELECT n.nspname || '.' || c.relname
           FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = k.confrelid),
        '{}'::text[]
+  FROM enforced_keys k
+UNION ALL
+-- A delete reaches the rows of the parent also through its partitions, and through the tables above it.
+SELECT 'delete action', k.conname::text,
+       (WITH RECURSIVE up (relation, name, parent) AS (
+            SELECT k.conrelid, k.conname, k.conparentid
+            UNION ALL
+            SELECT p.conrelid, p.conname, p.conparentid FROM up JOIN pg_catalog.pg_constraint p ON p.oid = up.parent)
+        SELECT format('ALTER TABLE %s DROP CONSTRAINT %I;', (pg_identify_object('pg_class'::regclass, relation, 0)).identity, name)
+          FROM up WHERE parent = 0),
+       ARRAY(SELECT n.nspname || '.' || c.relname
+               FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+              WHERE c.oid = ANY (k.confrelid || @parent_partitions || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(k.confrelid)))
+              ORDER BY c.oid <> k.confrelid)
+  FROM enforced_keys k
+ WHERE k.confdeltype IN ('c', 'n', 'd')
+UNION ALL
+SELECT CASE WHEN k.confdeltype IN ('c', 'n', 'd') THEN 'disabled delete action' ELSE 'disabled update action' END, k.conname::text,
+       (SELECT n.nspname || '.' || c.relname
+          FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = k.conrelid),
+       '{}'
   FROM mode, pg_catalog.pg_constraint k
- WHERE k.contype = 'f' AND k.conrelid = ANY ((SELECT oids FROM tree)::oid[])
-   AND (NOT is_replica OR k.confdeltype IN ('c', 'n', 'd') OR k.confupdtype IN ('c', 'n', 'd'))
-   -- The server repeats a foreign key for each partition on either side.
-   AND (SELECT p.conrelid = ANY (oids) FROM tree, pg_catalog.pg_constraint p WHERE p.oid = k.conparentid) IS NOT TRUE
+ WHERE is_replica AND k.contype = 'f' AND k.confrelid = ANY ((SELECT oids FROM tree)::oid[])
+   AND (k.confdeltype IN ('c', 'n', 'd') OR k.confupdtype IN ('c', 'n', 'd'))
+   AND (SELECT p.confrelid = ANY (oids) FROM tree, pg_catalog.pg_constraint p WHERE p.oid = k.conparentid) IS NOT TRUE
 UNION ALL
 SELECT CASE WHEN t.tgenabled = 'O' THEN 'trigger' ELSE 'persistent trigger' END, t.tgname::text,
-       format('ALTER TABLE %s ENABLE TRIGGER %I;', (pg_identify_object('pg_class'::regclass, t.tgrelid, 0)).identity, t.tgname),
+       CASE WHEN t.tgenabled = 'O' THEN
+           (WITH RECURSIVE up (relation, parent) AS (
+                SELECT t.tgrelid, t.tgparentid
+                UNION ALL
+                SELECT p.tgrelid, p.tgparentid FROM up JOIN pg_catalog.pg_trigger p ON p.oid = up.parent)
+            SELECT format('DROP TRIGGER %I ON %s;', t.tgname, (pg_identify_object('pg_class'::regclass, relation, 0)).identity)
+              FROM up WHERE parent = 0)
+       ELSE format('ALTER TABLE %s ENABLE TRIGGER %I;', (pg_identify_object('pg_class'::regclass, t.tgrelid, 0)).identity, t.tgname) END,
        '{}'
   FROM mode, pg_catalog.pg_trigger t
  WHERE t.tgrelid = ANY ((SELECT oids FROM tree)::oid[]) AND @is_user_trigger AND (t.tgparentid = 0 OR t.tgrelid = $1)

@@ -31,7 +31,7 @@ const COMPUTATIONS: &str = "
      WHERE t.tgrelid = $1 AND @is_user_trigger AND t.tgenabled IN ('O', 'A')
      ORDER BY 1, 2";
 
-/// Adds what the warning about the time zone needs to the description of a table or a custom statement.
+/// Adds what the checks of the time zone need to the description of a table or a custom statement.
 pub(crate) async fn with_time_zone(tx: &mut Tx, mut table: Table) -> Result<Table, SinkError> {
     let Some(zone) = tx.other_time_zone().await? else { return Ok(table) };
     // The values of a copy were computed by its source.

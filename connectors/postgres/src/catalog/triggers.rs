@@ -23,6 +23,7 @@ pub(crate) fn with_user_triggers(sql: &str) -> String {
 pub(super) const TRIGGERS: &str = "
     SELECT COALESCE(json_agg(t ORDER BY t.name), '[]')::text FROM (
         SELECT DISTINCT r.route, g.tgname::text AS name, p.prosrc AS body, encode(g.tgargs, 'hex') AS arguments,
+               g.tgenabled = 'O' AS is_ordinary,
                CASE WHEN r.oid = found.oid OR found.kind = 'p' THEN g.tgtype ELSE g.tgtype & ~4 END AS bits,
                (SELECT l.lanname::text FROM pg_catalog.pg_language l WHERE l.oid = p.prolang) AS language,
                CASE WHEN g.tgqual IS NULL THEN ''
@@ -148,6 +149,8 @@ struct CatalogTrigger {
     /// The source of the function, or its symbol if it is written in C.
     body: String,
     arguments: String,
+    /// Whether it has neither ENABLE ALWAYS nor ENABLE REPLICA.
+    is_ordinary: bool,
     condition: String,
     update_columns: Vec<String>,
 }
@@ -176,6 +179,7 @@ impl CatalogTrigger {
         trigger.code = POSTGRES.trigger_words(&self.body);
         trigger.condition = POSTGRES.trigger_words(&self.condition);
         trigger.arguments = self.arguments;
+        trigger.is_off_in_replica_mode = self.is_ordinary;
         trigger.is_before = self.bits & BEFORE != 0;
         trigger.is_for_each_row = self.bits & ROW != 0;
         trigger.on_insert = self.bits & INSERT != 0;
@@ -243,6 +247,7 @@ mod tests {
             language: language.to_owned(),
             body: body.to_owned(),
             arguments: String::new(),
+            is_ordinary: true,
             condition: condition.to_owned(),
             update_columns: Vec::new(),
         };

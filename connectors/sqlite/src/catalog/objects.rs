@@ -9,9 +9,19 @@ use crate::store::Tx;
 /// The catalog has no names for foreign keys, so they are named by their columns.
 const FOREIGN_KEYS: &str = "
     SELECT 'on (' || group_concat(\"from\", ', ') || ')', \"table\",
-           on_delete NOT IN ('RESTRICT', 'NO ACTION') OR on_update NOT IN ('RESTRICT', 'NO ACTION')
+           on_delete NOT IN ('RESTRICT', 'NO ACTION')
       FROM pragma_foreign_key_list(?1, 'main')
      GROUP BY id";
+
+/// Lists the foreign keys with an action that refer to a table. The search in the definitions spares most
+/// tables the pragma. It ignores quotes, which a definition doubles.
+const REFERRING_ACTIONS: &str = "
+    SELECT 'on (' || group_concat(k.\"from\", ', ') || ')', s.name, k.on_delete NOT IN ('RESTRICT', 'NO ACTION')
+      FROM main.sqlite_schema AS s CROSS JOIN pragma_foreign_key_list(s.name, 'main') AS k
+     WHERE s.type = 'table' AND s.sql LIKE '%REFERENCES%' || replace(replace(replace(?1, '\"', '%'), '`', '%'), char(39), '%') || '%'
+       AND k.\"table\" = ?1 COLLATE NOCASE
+       AND (k.on_delete NOT IN ('RESTRICT', 'NO ACTION') OR k.on_update NOT IN ('RESTRICT', 'NO ACTION'))
+     GROUP BY s.name, k.id";
 
 const TRIGGERS: &str = "
     SELECT name FROM main.sqlite_schema WHERE type = 'trigger' AND tbl_name = ?1 COLLATE NOCASE ORDER BY name";
@@ -26,17 +36,30 @@ const UNIQUE: &str = "
 const INDEX_COLUMNS: &str = "SELECT name FROM pragma_index_info(?1, 'main') WHERE name IS NOT NULL";
 
 pub(crate) async fn read_objects(tx: &mut Tx, table: &Table) -> Result<Vec<TableObject>, sqlx::Error> {
+    let query = if tx.is_replica() { REFERRING_ACTIONS } else { FOREIGN_KEYS };
     let keys: Vec<(String, String, bool)> =
-        sqlx::query_as(FOREIGN_KEYS).bind(&table.name).fetch_all(tx.sql()).await?;
+        sqlx::query_as(query).bind(&table.name).fetch_all(tx.sql()).await?;
+
     let mut objects = Vec::new();
     if tx.is_replica() {
-        let with_action = keys.into_iter().filter(|(.., has_action)| *has_action);
-        objects.extend(with_action.map(|(name, ..)| TableObject::DisabledAction { name }));
+        for (name, child, is_on_delete) in keys {
+            objects.push(TableObject::DisabledAction { name, child, is_on_delete });
+        }
     } else {
-        objects.extend(keys.into_iter().map(|(name, parent, _)| TableObject::ForeignKey { name, parent }));
+        for (name, parent, has_delete_action) in keys {
+            if has_delete_action {
+                let (name, parents) = (name.clone(), vec![parent.clone()]);
+                objects.push(TableObject::DeleteAction { name, parents, fix: None });
+            }
+            objects.push(TableObject::ForeignKey { name, parent });
+        }
+
         let triggers: Vec<String> =
             sqlx::query_scalar(TRIGGERS).bind(&table.name).fetch_all(tx.sql()).await?;
-        objects.extend(triggers.into_iter().map(|name| TableObject::Trigger { name }));
+        for name in triggers {
+            let fix = Some(format!("DROP TRIGGER {};", quote::identifier(&name)));
+            objects.push(TableObject::Trigger { name, fix });
+        }
     }
 
     let indexes: Vec<(String, Option<String>)> =

@@ -46,6 +46,7 @@ pub(super) fn classify(table: &Table, name: String, sql: &str) -> Trigger {
     trigger.name = name;
     trigger.is_before = !has("after");
     trigger.is_for_each_row = true;
+    trigger.is_off_in_replica_mode = true;
     trigger.on_insert = has("insert");
     trigger.on_update = has("update");
     trigger.on_delete = has("delete");

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | Prepare a write | `open_more`, `encode` |
 //! | Notice a new primary key | `table_keys`, `check_keys` |
+//! | Refuse tables that spoil rows | `hazards` |
 //! | Choose the kind of transaction | `statements`, `may_commit`, `isolation` |
 //! | Avoid duplicates at a first start | `holds_rows`, `can_start_over` |
 //! | Describe the target to operators | `target_tables`, `origin`, `table_warnings` |
@@ -26,6 +27,7 @@ use serde::de::DeserializeOwned;
 use crate::model::accounting::Written;
 use crate::model::batch::{Batch, Encoded};
 use crate::model::error::SinkError;
+use crate::model::hazards::TopicHazards;
 use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
 use crate::model::recorded_keys::RecordedKeys;
@@ -333,6 +335,13 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String> {
         let _ = alteration;
         None
+    }
+
+    /// Returns what is known to spoil the rows of a topic. The engine decides whether the topic is read.
+    #[doc(hidden)]
+    fn hazards(&self, topic: &str) -> TopicHazards {
+        let _ = topic;
+        TopicHazards::default()
     }
 
     /// Returns warnings about anything, such as a trigger, that can make a topic's tables differ from the

@@ -1,7 +1,8 @@
 //! Decides which changes to a table must keep the order of their records.
 //!
 //! Invariant: changes are reordered or merged across other records only if the table cannot tell. Running
-//! totals are the one exception, because the partitions of a topic usually share their keys.
+//! totals are the one exception, because the partitions of a topic usually share their keys. They keep the
+//! order of their keys, but are not merged if a trigger must see each record.
 //!
 //! A timestamp trigger needs no order between different rows. It can only tell which records of one key are
 //! merged, so the order does not decide that.
@@ -69,8 +70,9 @@ impl OrderRules {
         let has_sums = |mapping: &Mapping<T>| !mapping.merge.sums.is_empty();
         // The trigger of one table may read the other tables of the topic.
         let needs_each_record = topic.mappings().any(Mapping::needs_each_record);
+        let needs_record_order = topic.mappings().any(|other| other.needs_each_record() && !has_sums(other));
         let keeps_order_for_timestamp_trigger = |mapping: &Mapping<T>| {
-            needs_each_record || trigger_sets_version(mapping) || early_deletes_can_deadlock(mapping)
+            needs_record_order || trigger_sets_version(mapping) || early_deletes_can_deadlock(mapping)
         };
         let observes_all = |mapping: &Mapping<T>| {
             let behaviour = mapping.table.behaviour();
@@ -101,7 +103,8 @@ impl OrderRules {
             || (mapping.table.behaviour().has_row_triggers() && !has_sums(mapping));
         let has_several_mappings = topic.mappings().nth(1).is_some();
         let pins_first_writes = pins_writes && (!related_columns.is_empty() || has_several_mappings);
-        let may_merge_rows = has_sums(mapping) || order != WriteOrder::AllByRecord || !needs_each_record;
+        let may_merge_rows =
+            if order == WriteOrder::AllByRecord { !needs_each_record } else { !mapping.needs_each_record() };
 
         Self { order, related_columns, pins_writes, pins_first_writes, may_merge_rows }
     }

@@ -74,6 +74,10 @@ pub struct TableMappingSection {
     pub(crate) ignores_missing_row: bool,
     /// Whether `harmless_triggers` is set.
     pub(crate) has_harmless_triggers: bool,
+    /// `accept_in_copy`: the triggers, foreign keys and inheriting tables that are meant for the copy.
+    pub(crate) accepted_in_copy: Vec<String>,
+    /// Why the events of a MySQL source include the changes of its cascades, if the user has said so.
+    pub(crate) source_cascades: Option<SourceCascades>,
     /// Whether a missing table is created.
     pub(crate) creates: bool,
     /// Whether the server requires a primary key in the table that is to be created. This is not an option.
@@ -115,6 +119,14 @@ pub(crate) enum WriteMode {
 pub(crate) enum NullRowsAction {
     Keep,
     Delete,
+}
+
+/// The values of the option `source_cascades`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum SourceCascades {
+    Logged,
+    ChildrenFirst,
 }
 
 /// What a truncate event does.

@@ -78,6 +78,7 @@ impl<T: Table> TableFactory<T> {
         }
         mapping.binding = Some(ExpressionBinding { table, section: written, expressions });
         mapping.choose_nullable_cells();
+        mapping.choose_zone_checks();
         Ok(TableRoute::Write(Box::new(mapping)))
     }
 

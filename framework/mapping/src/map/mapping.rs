@@ -15,6 +15,7 @@ use super::flatten::RowFlattener;
 use super::matcher::NameMatcher;
 use super::projection::{Coverage, Projection, UnmappedFields, paths};
 use super::source::ColumnSource;
+use super::time_zone::ZoneCheck;
 use crate::batch::merge::MergeRules;
 use crate::config::exclusions::Exclusions;
 use crate::config::table_config::{TableConfig, TombstoneAction, UnknownFields};
@@ -78,6 +79,10 @@ pub struct Mapping<T> {
     pub(super) doubles: Vec<usize>,
     /// The parameters without a type that receive CSV values, and whose SQL computes with them.
     pub(super) untyped_operands: Vec<usize>,
+    /// The columns and parameters in which a row can get a shifted time, because the session has no zone.
+    pub(crate) zone_checks: Vec<(usize, ZoneCheck)>,
+    /// Present if deletes from a MySQL source are bad. It remembers whether the first event came from one.
+    pub(crate) has_mysql_source: Option<OnceLock<bool>>,
     /// The columns whose values can contain excluded fields, each with the fields to cut out.
     pub(crate) cuts: Vec<(usize, Exclusions)>,
     /// The parts that the mapping reads of the value that surrounds its rows.
@@ -190,6 +195,8 @@ impl<T: Table> Mapping<T> {
         mapping.choose_nullable_cells();
         mapping.identity = mapping.find_identity();
         mapping.check_session_zone()?;
+        mapping.choose_zone_checks();
+        mapping.choose_cascade_check();
         Ok(mapping)
     }
 
@@ -243,6 +250,8 @@ impl<T: Table> Mapping<T> {
             unclearable: Vec::new(),
             doubles: Vec::new(),
             untyped_operands: Vec::new(),
+            zone_checks: Vec::new(),
+            has_mysql_source: None,
             cuts: Vec::new(),
             outer_projection: Projection::default(),
             section: section.clone(),

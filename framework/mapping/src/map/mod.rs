@@ -3,6 +3,7 @@
 //! A [`mapping::Mapping`] is compiled once from the configuration and the table. For each record,
 //! [`row::RowBuilder`] follows it, and [`crate::convert::ColumnConverter`] converts each value.
 
+pub(crate) mod cascades;
 pub(crate) mod collected;
 mod declared_fields;
 pub(crate) mod excluded;
@@ -23,7 +24,7 @@ pub(crate) mod snapshot;
 pub(crate) mod source;
 #[cfg(test)]
 mod tests;
-mod time_zone;
+pub(crate) mod time_zone;
 mod triggers;
 pub(crate) mod unkeyed;
 mod value_options;

@@ -23,6 +23,7 @@ pub(crate) mod nulls;
 mod numbers;
 mod omitted;
 mod read;
+mod shifted_times;
 mod soft_delete;
 mod version;
 
@@ -155,6 +156,8 @@ impl<'b> RowBuilder<'b> {
             self.remove_null_characters(mapping);
         }
         self.note_doubtful_numbers(step);
+        self.note_shifted_times(step);
+        step.note_lost_cascade();
 
         // Check the result. All rows of a value have the same record key, so that is checked only once.
         if step.is_first_row() && mapping.reads_key {

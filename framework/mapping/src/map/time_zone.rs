@@ -1,12 +1,34 @@
 //! Finds where the time zone of the database session matters to a table mapping.
 //!
-//! SQL is judged by the words in it. That is good enough for a warning, and nothing else depends on it.
+//! Without a named zone, the session uses UTC. A time that this is known to shift is refused: at the start if
+//! every row is affected, and otherwise in the row. Other SQL that may depend on the zone only causes a
+//! warning. SQL is judged by the words in it.
 
 use super::mapping::Mapping;
 use crate::dialect::capability::Class;
-use crate::table::column::Table;
+use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::mode::Mode;
 use crate::table::object::{Computation, TableObject};
-use crate::value::session_zone::SessionZone;
+use crate::value::session_zone::{DatabaseZone, SessionZone};
+use crate::value::wall_time::ParsedTimestamp;
+use crate::value::{self, ColumnReadOptions, Zone};
+
+const UTC_KEEPS_ROWS: &str =
+    "With \"UTC\", rows get the same times as those that the sink has written so far";
+
+/// The way in which a row can get a shifted time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ZoneCheck {
+    /// The default of a column without a time zone reads the clock.
+    Default,
+    /// Such a column gets the current time if an update does not set it.
+    OnUpdate,
+    /// `zone` turns an instant into a local time, which the user's SQL then takes for UTC.
+    Parameter,
+}
+
+/// The functions that return the current date or time of day.
+const LOCAL_CLOCKS: &[&str] = &["curdate", "current_date", "current_time", "curtime", "localtime"];
 
 /// The functions that return the current time. The zone does not matter if that is stored as an instant.
 const CLOCKS: &[&str] = &[
@@ -46,29 +68,190 @@ fn mentions(sql: &str, words: &[&str]) -> bool {
         .any(|found| words.iter().any(|word| word.eq_ignore_ascii_case(found)))
 }
 
+fn names_zone(sql: &str) -> bool {
+    sql.to_lowercase().contains("at time zone") || mentions(sql, &["timezone", "convert_tz"])
+}
+
+/// Returns whether an expression gives the local time of the session, if its column has no time zone.
+fn reads_local_clock(sql: &str) -> bool {
+    (mentions(sql, CLOCKS) || mentions(sql, LOCAL_CLOCKS)) && !names_zone(sql)
+}
+
 fn expression_may_use_zone(sql: &str, is_instant: bool) -> bool {
-    let names_zone = sql.contains("AT TIME ZONE") || mentions(sql, &["timezone"]);
-    mentions(sql, LOCAL_TIMES) || (mentions(sql, CLOCKS) && !is_instant && !names_zone)
+    mentions(sql, LOCAL_TIMES) || (reads_local_clock(sql) && !is_instant)
 }
 
 fn statement_may_use_zone(sql: &str) -> bool {
     [CLOCKS, LOCAL_TIMES, CONVERSIONS_AND_CALLS].iter().any(|words| mentions(sql, words))
 }
 
-/// Returns the name of a computation for a message, if its result may depend on the zone.
-fn describe(computation: &Computation) -> Option<String> {
-    match computation {
-        Computation::Default { column, sql, is_instant } => {
-            expression_may_use_zone(sql, *is_instant).then(|| format!("column {column}"))
-        }
-        Computation::Check { name, sql } => {
-            expression_may_use_zone(sql, false).then(|| format!("constraint {name}"))
-        }
-        Computation::Trigger { name, sql } => statement_may_use_zone(sql).then(|| format!("trigger {name}")),
-    }
+/// Returns whether a time is an instant whose zone differs from UTC, at least for a part of the year.
+pub(crate) fn is_shifted_instant(raw: &str, form: &ColumnReadOptions) -> bool {
+    let has_offset =
+        || ParsedTimestamp::parse(raw.trim_matches('"')).is_some_and(|time| time.offset.is_some());
+    let in_utc = ColumnReadOptions { reading: form.reading, zone: None };
+
+    let is_instant = form.unit().is_some() || has_offset();
+    let is_shifted = value::wall(raw, 6, form) != value::wall(raw, 6, &in_utc);
+    is_shifted || (is_instant && form.zone.as_ref().is_some_and(Zone::has_daylight_saving))
 }
 
 impl<T: Table> Mapping<T> {
+    /// Sets `zone_checks`. A comparison writes nothing, so it needs none.
+    pub(crate) fn choose_zone_checks(&mut self) {
+        if self.section.is_read_only {
+            return;
+        }
+
+        let defaults = self.computations().filter_map(|computation| self.check_for(computation));
+        let parameters = (0..self.converters.len()).filter(|column| self.is_shifted_parameter(*column));
+        self.zone_checks = defaults.chain(parameters.map(|column| (column, ZoneCheck::Parameter))).collect();
+    }
+
+    /// Returns the database's zone, if that is not UTC and the session has none.
+    fn other_zone(&self) -> Option<(&DatabaseZone, &[Computation])> {
+        self.table.objects().iter().find_map(|object| match object {
+            TableObject::OtherTimeZone { zone, computations } => Some((zone, &computations[..])),
+            _ => None,
+        })
+    }
+
+    /// Returns what the table computes in another zone than for its other clients. The values of a copy were
+    /// computed by its source.
+    fn computations(&self) -> impl Iterator<Item = &Computation> {
+        let all = self.other_zone().into_iter().flat_map(|(_, computations)| computations);
+        all.filter(|computation| {
+            !self.section.is_copy()
+                || matches!(computation, Computation::Check { .. } | Computation::Trigger { .. })
+        })
+    }
+
+    fn is_zoneless(&self, column: usize) -> bool {
+        matches!(self.converters[column].class, Class::WallTime | Class::Date | Class::TimeOfDay)
+    }
+
+    /// Returns the index of a stored column that has a date or a time, but no time zone.
+    fn zoneless_column(&self, name: &str) -> Option<usize> {
+        let columns = self.real_table().columns();
+        let index = columns.iter().position(|column| column.name == name)?;
+        (self.is_zoneless(index) && columns[index].takes != AcceptedValueKind::Generated).then_some(index)
+    }
+
+    fn check_for(&self, computation: &Computation) -> Option<(usize, ZoneCheck)> {
+        match computation {
+            Computation::Default { column, sql, .. }
+                if self.mode != Mode::Update && reads_local_clock(sql) =>
+            {
+                Some((self.zoneless_column(column)?, ZoneCheck::Default))
+            }
+            Computation::OnUpdate { column } if self.mode.folds() => {
+                Some((self.zoneless_column(column)?, ZoneCheck::OnUpdate))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether a column is a parameter that arrives as a local time of `zone`, in a session without a
+    /// named zone. That is right if it only computes a column that has no time zone.
+    fn is_shifted_parameter(&self, column: usize) -> bool {
+        let converter = &self.converters[column];
+        let has_zone = converter.form.zone.as_ref().is_some_and(|zone| zone.fixed_offset() != Some(0));
+        let is_unnamed =
+            |object: &TableObject| matches!(object, TableObject::UtcSession { is_configured: false });
+        if !has_zone || converter.class != Class::WallTime || !self.table.objects().iter().any(is_unnamed) {
+            return false;
+        }
+
+        let mut expressions = self.merge.expressions.iter();
+        self.is_statement()
+            || expressions.any(|one| one.parameters.contains(&column) && !self.is_zoneless(one.column))
+    }
+
+    /// Says why a time would be shifted, and what decides. The message names the column before this.
+    pub(super) fn describe_shift(&self, check: ZoneCheck) -> String {
+        match check {
+            ZoneCheck::Default => {
+                self.describe_clock("a row without a value for it gets its default, which is")
+            }
+            ZoneCheck::OnUpdate => self.describe_clock("an update without a value for it sets it to"),
+            ZoneCheck::Parameter => format!(
+                "zone turns this instant into a local time, but the sink's sessions use UTC, which shifts a \
+                 TIMESTAMP. Set session_time_zone in the sink's target to the same zone, and remove any conversion \
+                 that corrects the shift. That zone also applies to defaults and triggers. {UTC_KEEPS_ROWS}"
+            ),
+        }
+    }
+
+    fn describe_clock(&self, cause: &str) -> String {
+        let Some((zone, _)) = self.other_zone() else { return String::new() };
+        format!(
+            "{cause} the current time. The sink's sessions use UTC, but the database's time zone is {}, so the time \
+             would be shifted. {}. {UTC_KEEPS_ROWS}",
+            zone.name,
+            zone.advice()
+        )
+    }
+
+    /// Returns a message if the table and the options already show that rows would get a shifted time.
+    pub(crate) fn time_zone_refusal(&self) -> Option<String> {
+        let is_certain = |(column, check): &&(usize, ZoneCheck)| match check {
+            ZoneCheck::Parameter => {
+                let form = &self.converters[*column].form;
+                form.unit().is_some() && form.zone.as_ref().is_some_and(Zone::differs_from_utc)
+            }
+            _ => self.sources[*column].is_none() && self.merge.expression(*column).is_none(),
+        };
+        let (column, message) = match self.zone_checks.iter().find(is_certain) {
+            Some((column, check)) => (*column, self.describe_shift(*check)),
+            None => {
+                let (column, trigger) = self.locally_stamped_column()?;
+                (column, self.describe_clock(&format!("trigger {trigger} sets it to")))
+            }
+        };
+
+        let name = &self.table.columns()[column].name;
+        Some(match self.is_statement() {
+            true => format!("parameter :{name}: {message}"),
+            false => format!("column {}.{name}: {message}", self.table.display()),
+        })
+    }
+
+    /// Returns a column that a timestamp trigger sets to the session's local time, and the trigger's name.
+    fn locally_stamped_column(&self) -> Option<(usize, &str)> {
+        self.other_zone()?;
+        let triggers = self.table.behaviour().fired_triggers(&self.section);
+
+        triggers.filter(|trigger| trigger.is_timestamp).find_map(|trigger| {
+            let is_local =
+                |name: &&str| trigger.values_of(name).iter().any(|value| reads_local_clock(&value.join(" ")));
+            let names = self.real_table().columns().iter().map(|column| column.name.as_str());
+            let column = names.filter(is_local).find_map(|name| self.zoneless_column(name))?;
+            Some((column, trigger.name.as_str()))
+        })
+    }
+
+    /// Names a computation for a warning, if its result may depend on the zone but is not known to.
+    fn describe_computation(&self, computation: &Computation) -> Option<String> {
+        match computation {
+            Computation::Default { column, sql, is_instant } => {
+                let is_checked = reads_local_clock(sql) && self.zoneless_column(column).is_some();
+                (!is_checked && expression_may_use_zone(sql, *is_instant)).then(|| format!("column {column}"))
+            }
+            Computation::OnUpdate { .. } => None,
+            Computation::Check { name, sql } => {
+                expression_may_use_zone(sql, false).then(|| format!("constraint {name}"))
+            }
+            Computation::Trigger { name, sql } => {
+                let triggers = &self.table.behaviour().triggers;
+                let may_use_zone = match triggers.iter().any(|one| one.name == *name && one.is_timestamp) {
+                    true => mentions(sql, &["date_trunc", "current_date", "curdate", "text"]),
+                    false => statement_may_use_zone(sql),
+                };
+                may_use_zone.then(|| format!("trigger {name}"))
+            }
+        }
+    }
+
     /// Returns a warning if the session's zone differs from the database's, or cannot express every instant.
     pub(crate) fn time_zone_warning(&self) -> Option<String> {
         if let Some((column, zone)) = self.column_with_repeated_times() {
@@ -80,11 +263,9 @@ impl<T: Table> Mapping<T> {
             ));
         }
 
-        let (zone, computations) = self.table.objects().iter().find_map(|object| match object {
-            TableObject::OtherTimeZone { zone, computations } => Some((zone, computations)),
-            _ => None,
-        })?;
-        let mut affected = Vec::from_iter(computations.iter().filter_map(describe));
+        let (zone, _) = self.other_zone()?;
+        let mut affected =
+            Vec::from_iter(self.computations().filter_map(|one| self.describe_computation(one)));
         let expressions = self.merge.expressions.iter().map(|expression| expression.sql(|_| "?".to_owned()));
         let statement = self.section.sql.as_ref().map(|sql| sql.value.clone());
         if expressions.chain(statement).any(|sql| statement_may_use_zone(&sql)) {

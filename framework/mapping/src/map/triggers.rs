@@ -13,7 +13,7 @@ use crate::table::trigger::Trigger;
 
 impl TableBehaviour {
     /// Returns the triggers that the statements of a mapping can fire.
-    fn fired_triggers(&self, section: &TableMappingSection) -> impl Iterator<Item = &Trigger> {
+    pub(crate) fn fired_triggers(&self, section: &TableMappingSection) -> impl Iterator<Item = &Trigger> {
         let mode = section.mode();
         let inserts = mode != Mode::Update;
         let deletes = section.deletes();
@@ -39,9 +39,12 @@ impl TableBehaviour {
 }
 
 impl<T: Table> Mapping<T> {
-    /// Returns whether a row trigger with unknown code must see each record.
+    /// Returns whether a row trigger with unknown code must see each record. That includes a trigger which
+    /// the account could not see.
     pub(crate) fn needs_each_record(&self) -> bool {
-        self.merge.sums.is_empty() && self.unknown_row_triggers().next().is_some()
+        let may_be_unlisted = self.table.behaviour().may_have_unlisted_triggers;
+        self.unknown_row_triggers().next().is_some()
+            || (may_be_unlisted && !self.section.has_harmless_triggers())
     }
 
     /// A timestamp trigger with `UPDATE OF` counts too, because its column records that another one was updated.
@@ -69,7 +72,8 @@ impl<T: Table> Mapping<T> {
         let is_harmless = self.section.has_harmless_triggers();
         let is_merged = may_merge_rows && self.is_folded();
 
-        let cause = if behaviour.has_hidden_triggers && is_merged {
+        let is_unlisted = behaviour.may_have_unlisted_triggers && self.is_folded();
+        let cause = if is_unlisted {
             "without the TRIGGER privilege, the account cannot see whether there are triggers".to_owned()
         } else if fired.is_empty() {
             return None;
@@ -85,10 +89,17 @@ impl<T: Table> Mapping<T> {
 
         let effect = if is_merged {
             "records with the same key are merged"
+        } else if !self.merge.sums.is_empty() {
+            "each record is written, in order for each key"
         } else {
             "each record is written, in order"
         };
         let mut message = format!("{cause}; {effect}");
+        if is_unlisted && !is_harmless {
+            message += ". That is slower if keys repeat. To have their records merged, grant the TRIGGER privilege, \
+                or set harmless_triggers = true in the table mapping, with which any triggers miss the earlier \
+                changes of a key in a batch";
+        }
 
         let sees_proposed_rows =
             self.unknown_row_triggers().any(|trigger| trigger.is_before && trigger.on_insert);
@@ -100,13 +111,7 @@ impl<T: Table> Mapping<T> {
             behaviour.fired_triggers(&self.section).filter(|trigger| !trigger.is_for_each_row);
         let statement_triggers = names(statement_triggers);
         let warning = |message| TableWarning::new(&self.table.display(), message, false);
-        Some(if unknown.is_empty() || !self.is_folded() {
-            warning(message).into_note()
-        } else if is_merged {
-            warning(format!(
-                "{message}. With running totals, triggers see each record only if batch.rows is 1"
-            ))
-        } else if statement_triggers.is_empty() {
+        Some(if unknown.is_empty() || !self.is_folded() || statement_triggers.is_empty() {
             warning(message).into_note()
         } else {
             warning(format!(

@@ -31,7 +31,7 @@ use crate::map::messages::NamedWarning;
 use crate::map::projection::paths as dotted_paths;
 use crate::map::source::ColumnSource;
 use crate::replica::binlog::SampledChanges;
-use crate::replica::source::{disabled_actions, lost_cascades};
+use crate::replica::source::lost_cascades;
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::{RecordRouter, TopicRoutes};
 use crate::table::column::Table;
@@ -161,7 +161,7 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
 fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
     ambiguous::columns(mapping).next().is_some()
         || mapping.has_source_version()
-        || disabled_actions(mapping).next().is_some()
+        || mapping.undecided_cascades().next().is_some()
         || !mapping.section.excluded.is_empty()
         || super::evident::needs_sample(mapping)
 }

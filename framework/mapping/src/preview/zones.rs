@@ -3,17 +3,13 @@
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
+use crate::map::time_zone::is_shifted_instant;
 use crate::route::step::RowStep;
 use crate::table::column::Table;
 use crate::table::object::TableObject;
-use crate::value::wall_time::ParsedTimestamp;
-use crate::value::{self, ColumnReadOptions, Zone};
 
 const VERSION: &str = "newer compares instants as local times of zone, so it can ignore a newer record in the \
     hour that repeats when the clocks go back. See \"Instants as local times\" in docs/guides/time-zones.md";
-const STATEMENT: &str = "zone turns this instant into a local time, but the sink's sessions use UTC. That is \
-    right for a DATETIME, and shifts a TIMESTAMP unless the statement converts it. See \"Instants as local \
-    times\" in docs/guides/time-zones.md";
 const EXPRESSION: &str = "zone turns this instant into a local time, but the sink's sessions use UTC, so the \
     TIMESTAMP is shifted. Set session_time_zone to the same zone, which also applies to defaults and triggers. If \
     the expression corrects the shift, remove that conversion at the same time";
@@ -33,15 +29,10 @@ pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (u
     })
 }
 
-/// Returns the warning for a local time that is passed to the user's SQL, if the session may take it for UTC.
+/// Returns the warning for a local time that computes an instant, in a session for which UTC was chosen.
 fn parameter_warning<T: Table>(mapping: &Mapping<T>, column: usize) -> Option<&'static str> {
-    let is_configured = mapping.table.objects().iter().find_map(|object| match object {
-        TableObject::UtcSession { is_configured } => Some(*is_configured),
-        _ => None,
-    })?;
-    if mapping.is_statement() {
-        return (!is_configured).then_some(STATEMENT);
-    }
+    let is_utc = |object: &&TableObject| matches!(object, TableObject::UtcSession { is_configured: true });
+    mapping.table.objects().iter().find(is_utc)?;
 
     let expression = mapping.merge.expressions.iter().find(|one| one.parameters.contains(&column))?;
     (mapping.converters[expression.column].class == Class::Instant).then_some(EXPRESSION)
@@ -57,15 +48,4 @@ pub(super) fn findings<T: Table>(
             .and_then(|cell| step.mapping.converters[*column].json_and_form(cell, row.arena));
         time.is_some_and(|(raw, form)| is_shifted_instant(raw, &form))
     })
-}
-
-/// Returns whether a time is an instant whose zone differs from UTC, at least for a part of the year.
-fn is_shifted_instant(raw: &str, form: &ColumnReadOptions) -> bool {
-    let has_offset =
-        || ParsedTimestamp::parse(raw.trim_matches('"')).is_some_and(|time| time.offset.is_some());
-    let in_utc = ColumnReadOptions { reading: form.reading, zone: None };
-
-    let is_instant = form.unit().is_some() || has_offset();
-    let is_shifted = value::wall(raw, 6, form) != value::wall(raw, 6, &in_utc);
-    is_shifted || (is_instant && form.zone.as_ref().is_some_and(Zone::has_daylight_saving))
 }

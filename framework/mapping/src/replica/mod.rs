@@ -2,10 +2,12 @@
 //! itself.
 
 pub(crate) mod binlog;
+mod hazards;
 pub(crate) mod new_columns;
 mod repeated_snapshot;
 pub(crate) mod source;
 mod target;
+mod trigger_writes;
 
 use oncesink_engine::config::SinkSection;
 

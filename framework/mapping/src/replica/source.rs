@@ -1,11 +1,10 @@
 //! What a copy needs from the source database and its connector.
 
 use crate::decode::debezium::{SourceDatabase, source_database};
-use crate::map::mapping::Mapping;
+use crate::map::cascades::DECIDE_CASCADES;
 use crate::map::messages::NamedWarning;
 use crate::route::step::RowStep;
 use crate::table::column::Table;
-use crate::table::object::TableObject;
 
 /// Each setting, with the only source that needs it.
 const SETTINGS: [(Option<SourceDatabase>, &str); 6] = [
@@ -34,7 +33,8 @@ const SETTINGS: [(Option<SourceDatabase>, &str); 6] = [
     ),
     (
         Some(SourceDatabase::Mysql),
-        "no ON DELETE or ON UPDATE actions in foreign keys, unless the server writes their changes to the binlog",
+        "no ON DELETE or ON UPDATE actions in foreign keys, unless the server writes their changes to the binlog \
+         or the application changes the child rows first. Say which with source_cascades in the table mapping",
     ),
 ];
 
@@ -45,25 +45,20 @@ pub(crate) fn settings(source: Option<SourceDatabase>) -> Vec<&'static str> {
     needed.map(|(_, setting)| setting).collect()
 }
 
-/// Returns the foreign keys whose actions replica mode has turned off.
-pub(crate) fn disabled_actions<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = &str> {
-    mapping.table.objects().iter().filter_map(|object| match object {
-        TableObject::DisabledAction { name } => Some(name.as_str()),
-        _ => None,
-    })
-}
-
-/// Returns a named warning if neither the source of this event nor the target carries out cascades.
+/// Returns a named warning if neither the source of this event nor the target carries out cascades. It comes
+/// before the first delete, and also covers the actions for updates.
 pub(crate) fn lost_cascades<T: Table>(step: &RowStep<'_, '_, T>) -> Option<NamedWarning> {
-    let keys = Vec::from_iter(disabled_actions(step.mapping));
+    let mapping = step.mapping;
+    let keys = Vec::from_iter(mapping.undecided_cascades().map(|(key, _)| key));
     if keys.is_empty() || source_database(step.input.value?)? != SourceDatabase::Mysql {
         return None;
     }
-    let table = step.mapping.table.display();
+
+    let table = mapping.table.display();
+    let stop = if mapping.has_mysql_source.is_some() { ". Until then, a delete is a bad record" } else { "" };
     let text = format!(
-        "table {table} misses the changes of cascading foreign keys ({}), unless the source writes them to its \
-         binlog, because replica = true turns them off in the copy. Let the application change the child rows \
-         itself, or see docs/guides/copying-a-database.md for the servers that log cascades",
+        "table {table}: the copy misses the changes of cascading foreign keys ({}), because replica = true turns \
+         them off and MySQL may not log them. {DECIDE_CASCADES}{stop}",
         keys.join(", ")
     );
     Some(NamedWarning { name: format!("cascades of {table}"), text })

@@ -5,6 +5,8 @@
 //!   unique index or a parent table.
 //! - *Replica mode* is the option `replica = true`, which turns off foreign keys and triggers for the sink.
 //!
+//! What is certain to spoil rows is also a [hazard](super::hazards), which prevents a start.
+//!
 //! If SQL statements fix a problem, they follow `Run: ` at the end of the message.
 
 use std::collections::BTreeSet;
@@ -21,7 +23,7 @@ use crate::table::object::TableObject;
 const USE_REPLICA_MODE: &str = "Set replica = true in the sink's target";
 
 /// The fix for a Postgres source that publishes each partition of a table to a topic of its own.
-const PUBLISH_VIA_ROOT: &str = "On the source connector, set publish.via.partition.root=true and list the \
+pub(super) const PUBLISH_VIA_ROOT: &str = "On the source connector, set publish.via.partition.root=true and list the \
     partitions in table.exclude.list. Then remove their topics from the sink, and copy the table again";
 
 impl<T: Table> TopicMappings<T> {
@@ -142,7 +144,7 @@ fn object_warnings<T: Table>(mapping: &Mapping<T>, written_tables: &BTreeSet<&st
     let is_partition_of_written_table = objects.iter().any(is_written_parent);
 
     let mut warnings = Vec::new();
-    for object in objects {
+    for object in objects.iter().filter(|object| !mapping.accepts(object)) {
         // The other objects of such a partition are already reported for the partitioned table.
         if is_partition_of_written_table && !is_written_parent(object) {
             continue;
@@ -170,10 +172,10 @@ fn describe_object<T: Table>(
         TableObject::UnvalidatedConstraint { name, fix } => format!(
             "constraint {name} is NOT VALID, so old rows of the source can violate it and stop the sink. Run: {fix}"
         ),
-        TableObject::Trigger { name } => {
+        TableObject::Trigger { name, .. } => {
             format!("trigger {name} fires for copied rows, and can change the copy. {USE_REPLICA_MODE}")
         }
-        TableObject::PersistentTrigger { name, fix } => format!(
+        TableObject::PersistentTrigger { name, fix, .. } => format!(
             "trigger {name} fires even with replica = true, and can change the copy. Keep it only if it was \
              written for the copy. Run: {fix}"
         ),
@@ -184,22 +186,14 @@ fn describe_object<T: Table>(
             describe_unique_index(mapping, name, columns, fix.as_deref())?
         }
         TableObject::Ancestor { name, .. } if !written_tables.contains(name.as_str()) => return None,
-        TableObject::Ancestor { name, is_partitioned: true } => format!(
-            "it is a partition of {name}, which the sink also writes, so an old snapshot can undo updates and \
-             bring back deleted rows. {PUBLISH_VIA_ROOT}"
-        ),
-        TableObject::Ancestor { name, is_partitioned: false } => format!(
-            "it inherits from {name}, which the sink also writes, so its rows can be copied twice. Snapshot \
-             that table with SELECT * FROM ONLY in snapshot.select.statement.overrides. If it has no rows of \
-             its own, you can remove its topic from the sink instead, which ends its copy"
-        ),
+        TableObject::Ancestor { name, is_partitioned } => mapping.describe_overlap(name, *is_partitioned),
 
+        // Its foreign key has a warning.
+        TableObject::DeleteAction { .. } => return None,
         // `lost_cascades` reports this, because it depends on the source database, which only records show.
         TableObject::DisabledAction { .. } => return None,
-        // `Mapping::time_zone_warning` reports this for every write mode.
-        TableObject::OtherTimeZone { .. } => return None,
-        // This matters only for the instants in sampled records.
-        TableObject::UtcSession { .. } => return None,
+        // These are examined for every write mode, in `map::time_zone`.
+        TableObject::OtherTimeZone { .. } | TableObject::UtcSession { .. } => return None,
         // `Mapping::obstacles` reports these for every write mode.
         TableObject::WastedSequence { .. }
         | TableObject::UnusableSequence { .. }

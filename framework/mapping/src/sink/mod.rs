@@ -29,7 +29,7 @@ use std::marker::PhantomData;
 
 use async_trait::async_trait;
 use oncesink_engine::internal::store::events::TableKeys;
-use oncesink_engine::internal::tables::{RecordedKeys, TableWarning, TargetTable};
+use oncesink_engine::internal::tables::{RecordedKeys, TableWarning, TargetTable, TopicHazards};
 use oncesink_engine::store::Store;
 use oncesink_engine::tables::{Foreseen, Managed, TableAlteration};
 use oncesink_engine::{
@@ -289,6 +289,10 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
 
     fn touches(&self, record: &Record<'_>) -> Touches {
         self.mappings.touches(record)
+    }
+
+    fn hazards(&self, topic: &str) -> TopicHazards {
+        self.mappings.hazards(topic)
     }
 
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {

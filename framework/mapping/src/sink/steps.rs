@@ -235,12 +235,16 @@ impl<T: Table> BatchChanges<T> {
 
         let entry = &self.table_changes[entry_index];
         let is_ordered = match entry.changes.write_order {
-            WriteOrder::ByKey => false,
+            // The first pass of unmerged totals has locked their rows, so the others can share a statement.
+            WriteOrder::ByKey => {
+                !entry.changes.is_merged && !entry.changes.is_first_pass && operation == Operation::Insert
+            }
             WriteOrder::RowsByRecord => operation.writes_rows(),
             WriteOrder::AllByRecord => true,
         };
         let can_extend = |last: &Step<'_, T>| {
             is_ordered
+                && last.is_ordered
                 && matches!(operation, Operation::Insert | Operation::Custom)
                 && last.operation == operation
                 && can_share_statement(last.table_changes, entry)

@@ -15,6 +15,8 @@ pub struct TableBehaviour {
     pub triggers: Vec<Trigger>,
     /// Whether there may be triggers that our account cannot see.
     pub has_hidden_triggers: bool,
+    /// Whether the server would not even list the names of such triggers.
+    pub may_have_unlisted_triggers: bool,
     /// Whether there may be rows that our account cannot see, because of row-level security.
     pub has_hidden_rows: bool,
     /// The names of the tables that its enforced foreign keys refer to, without their schemas.
@@ -47,6 +49,7 @@ pub struct TableBehaviour {
 pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     triggers: Vec::new(),
     has_hidden_triggers: false,
+    may_have_unlisted_triggers: false,
     has_hidden_rows: false,
     parents: Vec::new(),
     related_columns: Vec::new(),

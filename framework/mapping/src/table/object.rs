@@ -10,12 +10,15 @@ use crate::value::session_zone::DatabaseZone;
 pub enum TableObject {
     /// A foreign key that is enforced.
     ForeignKey { name: String, parent: String },
-    /// A foreign key with an action, such as CASCADE, that replica mode has turned off.
-    DisabledAction { name: String },
+    /// An enforced foreign key with an ON DELETE action, which a delete from one of `parents` can fire. It
+    /// refers to the first of them.
+    DeleteAction { name: String, parents: Vec<String>, fix: Option<String> },
+    /// A foreign key of the table `child` that refers to this one. Replica mode has turned off its action.
+    DisabledAction { name: String, child: String, is_on_delete: bool },
     /// A trigger that replica mode would turn off.
-    Trigger { name: String },
-    /// A trigger that fires even in replica mode.
-    PersistentTrigger { name: String, fix: String },
+    Trigger { name: String, fix: Option<String> },
+    /// A trigger that fires even in replica mode. `is_deliberate` says that its owner has asked for that.
+    PersistentTrigger { name: String, fix: String, is_deliberate: bool },
     /// For lack of a privilege, the upsert of an existing row draws a number from a small sequence.
     WastedSequence { column: String, fix: String },
     /// For lack of a privilege, upserts can spare a small sequence only by writing their rows singly.
@@ -52,6 +55,10 @@ pub enum Computation {
         column: String,
         sql: String,
         is_instant: bool,
+    },
+    /// A column that gets the current time if an update does not set it.
+    OnUpdate {
+        column: String,
     },
     Check {
         name: String,

@@ -25,6 +25,8 @@ pub struct Trigger {
     pub condition: Vec<String>,
     /// The arguments of its function in hexadecimal, each followed by a zero byte.
     pub arguments: String,
+    /// Whether replica mode would turn it off.
+    pub is_off_in_replica_mode: bool,
     /// Whether it runs before its event.
     pub is_before: bool,
     /// Whether it runs for each row, and not for each statement.
@@ -51,6 +53,24 @@ impl Trigger {
         let name = column.to_lowercase();
         (0..self.code.len()).any(|at| self.code[at] == name && is_assigned(&self.code, at))
             || self.arguments.strip_suffix("00") == Some(hex::encode(column).as_str())
+    }
+
+    /// Returns the words of each value that a timestamp trigger assigns to this column.
+    pub(crate) fn values_of(&self, column: &str) -> Vec<&[String]> {
+        let name = column.to_lowercase();
+        let assignments =
+            (0..self.code.len()).filter(|at| self.code[*at] == name && is_assigned(&self.code, *at));
+
+        let values = Vec::from_iter(assignments.map(|at| {
+            let rest = &self.code[at + 1..];
+            let mut depth = 0;
+            let is_end = |word: &String| {
+                depth += i32::from(word == "(") - i32::from(word == ")");
+                word == ";" || (word == "," && depth == 0)
+            };
+            &rest[..rest.iter().position(is_end).unwrap_or(rest.len())]
+        }));
+        if values.is_empty() && self.sets(column) { vec![&self.code] } else { values }
     }
 }
 

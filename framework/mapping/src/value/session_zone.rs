@@ -89,6 +89,14 @@ impl SessionZone {
         self.zone.rules().following(Timestamp::now()).next().is_some()
     }
 
+    /// Returns the zone's present offset, such as `+08:00`, unless its clocks are going to be changed.
+    #[doc(hidden)]
+    pub fn lasting_offset(&self) -> Option<String> {
+        let minutes = self.zone.rules().to_offset(Timestamp::now()).seconds() / 60;
+        let sign = if minutes < 0 { '-' } else { '+' };
+        (!self.changes_clocks()).then(|| format!("{sign}{:02}:{:02}", minutes.abs() / 60, minutes.abs() % 60))
+    }
+
     /// Returns instants between 1970 and `end`, each with its offset, all in seconds. They lie on both sides
     /// of every change of the offset and in every season, so they reveal a database that has other rules.
     pub fn sample_offsets(&self, end: i64) -> Vec<(i64, i32)> {

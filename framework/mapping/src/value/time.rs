@@ -73,6 +73,11 @@ impl Zone {
         self.rules.following(now).any(|change| change.offset() != self.rules.to_offset(now))
     }
 
+    /// Returns whether the zone's times differ from UTC, or are going to.
+    pub(crate) fn differs_from_utc(&self) -> bool {
+        self.rules.to_offset(jiff::Timestamp::now()) != Offset::UTC || self.has_daylight_saving()
+    }
+
     /// Converts a local time in this zone to an instant. Both are in microseconds since 1970-01-01.
     fn instant(&self, local: i64) -> Result<i64, ConversionError> {
         let civil = Offset::UTC.to_datetime(with_same_rules(local)?);

@@ -5,7 +5,7 @@ CREATE TABLE users (
     admin tinyint(1) NOT NULL DEFAULT 0,
     sign_in_count int NOT NULL DEFAULT 0,
     settings json,
-    created_at datetime(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6),
+    created_at timestamp(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6),
     updated_at datetime(6) NOT NULL,
     UNIQUE KEY index_users_on_email (email)
 );

@@ -4,7 +4,7 @@ CREATE TABLE items (
     n int,
     note varchar(20),
     hits int DEFAULT 0,
-    updated_at datetime(6)
+    updated_at timestamp(6) NULL
 );
 INSERT INTO items (k, n)
 WITH RECURSIVE numbers (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM numbers WHERE n < 999)

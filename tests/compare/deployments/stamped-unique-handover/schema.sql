@@ -2,7 +2,7 @@ CREATE TABLE users (
     id int PRIMARY KEY,
     email varchar(50) NOT NULL UNIQUE,
     visits int NOT NULL DEFAULT 0,
-    updated_at datetime(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6)
+    updated_at timestamp(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6)
 );
 INSERT INTO users (id, email)
 WITH RECURSIVE numbers (n) AS (SELECT 601 UNION ALL SELECT n + 1 FROM numbers WHERE n < 900)

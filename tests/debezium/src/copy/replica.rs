@@ -61,11 +61,17 @@ impl Replica {
         }
     }
 
+    /// Returns the warnings and the failures of `check`.
     async fn warnings(&self) -> Result<Vec<String>, String> {
-        let report: Value = serde_json::from_str(&self.run("check --json").await?).expect("JSON");
-        let warnings =
-            report["checks"].as_array().expect("a list").iter().filter(|one| one["warning"] == true);
-        Ok(warnings.map(|one| one["says"].as_str().expect("a text").to_owned()).collect())
+        let (code, lines) = self.command("check --json").run(TIMEOUT).await;
+        let output =
+            String::from_iter(lines.iter().filter(|line| line.stream == Stream::Out).map(|line| &*line.text));
+        let report: Value = serde_json::from_str(&output)
+            .map_err(|_| format!("{}: check ended with {code}: {lines:#?}", self.kind))?;
+
+        let findings = report["checks"].as_array().expect("a list").iter();
+        let problems = findings.filter(|one| one["warning"] == true || one["ok"] == false);
+        Ok(problems.map(|one| one["says"].as_str().expect("a text").to_owned()).collect())
     }
 
     pub(super) fn start(&self) -> Watched {

@@ -305,7 +305,7 @@ async fn compare(dice: &mut SeededRandom, session: &mut Session, scenario: &Scen
     while offset < RECORDS {
         let mut records = Vec::from_iter((0..dice.choose(&[1, 4, 15, 50])).map(|_| scenario.record(dice)));
         if scenario.mode == Mode::Totals {
-            // Running totals are merged and reordered, which the manual exempts from the guarantee.
+            // Running totals are written by key, which the manual exempts from the guarantee.
             records.truncate(1);
         }
 

@@ -1,8 +1,9 @@
-//! Replica mode, and the warnings about tables that copy a source table.
+//! Replica mode, and the refusals and warnings for tables that copy a source table.
 
 mod mode;
 mod null_characters;
 mod publication;
+mod refusals;
 mod warnings;
 
 use oncesink_test_support::kafka::Record;

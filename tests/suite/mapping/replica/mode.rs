@@ -68,7 +68,7 @@ async fn the_next_client_of_a_pooler_has_its_foreign_keys_checked() {
     assert_eq!(pipeline.schema.texts(IDS).await, ["3"]);
 
     pipeline.target_options.clear();
-    pipeline.sink_lines += "foreign_key_wait = '0 s'";
+    pipeline.sink_lines += "foreign_key_wait = '0 s'\ntable.accept_in_copy = ['t_parent_fkey']";
     pipeline.kafka.produce(&pipeline.topic, [event(&json!({ "id": 4, "parent": 9 }))]).await;
     let ended = pipeline.cli("run --until-end").await;
     assert!(ended.err.contains("foreign key refers to a row that does not exist"), "{}", ended.err);
@@ -89,7 +89,7 @@ async fn check_names_the_missing_privilege_on_postgres() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_blocked_delete_is_explained_on_postgres() {
     let mut pipeline = pipeline::<Schema>().await;
-    pipeline.sink_lines += "foreign_key_wait = '0 s'";
+    pipeline.sink_lines += "foreign_key_wait = '0 s'\ntable.accept_in_copy = ['t_parent_fkey']";
     pipeline.schema.execute("CREATE TABLE child (id integer REFERENCES t); INSERT INTO t VALUES (1); INSERT INTO child VALUES (1)").await;
     pipeline.kafka.produce(&pipeline.topic, [tombstone(&json!(1))]).await;
     let log = pipeline.cli("run --until-end").await.err;
@@ -98,7 +98,8 @@ async fn a_blocked_delete_is_explained_on_postgres() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_placeholder_for_a_missing_row_is_explained() {
-    let pipeline = pipeline::<Sqlite>().await;
+    let mut pipeline = pipeline::<Sqlite>().await;
+    pipeline.target_options = REPLICA.into();
     let resent = event(&json!({ "id": 2, "email": "__debezium_unavailable_value" }));
     pipeline.kafka.produce(&pipeline.topic, [resent]).await;
     let log = pipeline.cli("run --until-end").await.err;

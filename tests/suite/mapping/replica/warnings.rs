@@ -39,6 +39,8 @@ async fn the_printed_fixes_end_all_warnings<P: TestDatabase>() {
             r#"CREATE UNIQUE INDEX "by email" ON t (email); CREATE UNIQUE INDEX harmless ON t (email, id)"#,
         )
         .await;
+    // The foreign key does no harm without deletes.
+    pipeline.sink_lines += "table.delete = 'none'\n";
     let warnings = expect_warnings(&pipeline, &["foreign key ", "index by email ", "trigger logs "]).await;
     pipeline.cli("run --until-end").await.assert_failure(0, &warnings[0]);
 
@@ -139,6 +141,7 @@ async fn an_account_that_cannot_see_triggers_gets_a_warning_on_mysql() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_column_comes_with_the_update_for_existing_rows() {
     let mut pipeline = pipeline::<Sqlite>().await;
+    pipeline.target_options = REPLICA.into();
     pipeline.sink_lines += "table.unknown_fields = 'add'";
     pipeline.schema.execute("INSERT INTO t VALUES (1, NULL, 'old')").await;
     let fields = [("id", "int32"), ("parent", "int32"), ("mail", "string")]
@@ -173,7 +176,8 @@ async fn constraints_that_are_not_valid_are_named_on_postgres() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_snapshot_that_starts_again_is_logged() {
-    let pipeline = pipeline::<Sqlite>().await;
+    let mut pipeline = pipeline::<Sqlite>().await;
+    pipeline.target_options = REPLICA.into();
     let whole = |mark: &str| json!({ "op": "r", "after": { "id": 1, "email": "first" }, "source": { "snapshot": mark } });
     let values = [
         whole("first"),

@@ -145,7 +145,8 @@ enum Stream {
     /// Half of the updates have the placeholder for an unchanged value.
     Toast,
     ManyTables,
-    /// A row can have a parent, and a delete removes the descendants of its row.
+    /// A row can have a parent, and a delete removes the descendants of its row. A copy would refuse that,
+    /// so the records are plain rows and tombstones.
     Cascade,
     /// The email address has a unique index, and every update changes it.
     UniqueEmail,
@@ -168,7 +169,8 @@ fn changes(backlog: &mut Backlog, stream: Stream) {
     if stream == Stream::Cascade {
         backlog.setup.push("CREATE INDEX by_parent ON t0 (parent)".to_owned());
     }
-    backlog.map_with(&format!(r#"format = "debezium"{options}"#));
+    let is_copy = stream != Stream::Cascade;
+    backlog.map_with(&if is_copy { format!(r#"format = "debezium"{options}"#) } else { UPSERT.to_owned() });
 
     while let Some(n) = backlog.next_number() {
         let table = backlog.random.index(tables);
@@ -180,7 +182,11 @@ fn changes(backlog: &mut Backlog, stream: Stream) {
                 Stream::SoftDeletes => rows.get_mut(&id).into_iter().for_each(|row| row[4] = cell(true)),
                 _ => drop(rows.remove(&id)),
             }
-            backlog.push(table, id, Some(format!(r#"{{"op":"d","before":{{"id":{id}}},"after":null}}"#)));
+            backlog.push(
+                table,
+                id,
+                is_copy.then(|| format!(r#"{{"op":"d","before":{{"id":{id}}},"after":null}}"#)),
+            );
             backlog.push(table, id, None);
             continue;
         }
@@ -207,7 +213,9 @@ fn changes(backlog: &mut Backlog, stream: Stream) {
         }
 
         rows.insert(id, row);
-        backlog.push(table, id, Some(format!(r#"{{"op":"u","before":null,"after":{{{members}}}}}"#)));
+        let row = format!("{{{members}}}");
+        let value = if is_copy { format!(r#"{{"op":"u","before":null,"after":{row}}}"#) } else { row };
+        backlog.push(table, id, Some(value));
     }
 }
 

@@ -24,7 +24,7 @@ async fn an_omitted_column_gets_its_default_or_keeps_its_value_on_mysql() {
             "omitted",
             &format!(
                 "CREATE TABLE t (id int PRIMARY KEY, next int DEFAULT (b + 1), a int DEFAULT 7, b int, pad longtext,
-                                 changed datetime DEFAULT '2001-01-01' ON UPDATE current_timestamp);
+                                 changed timestamp NULL DEFAULT '2001-01-01' ON UPDATE current_timestamp);
                  INSERT INTO t (id, a, b) SELECT n, 1, 1 FROM {}",
                 series(500)
             ),

@@ -83,7 +83,7 @@ pub(super) fn trigger_warning(objects: &[TableObject]) -> Option<String> {
     let mut hidden = None;
     for object in objects {
         match object {
-            TableObject::Trigger { name } | TableObject::PersistentTrigger { name, .. } => {
+            TableObject::Trigger { name, .. } | TableObject::PersistentTrigger { name, .. } => {
                 names.insert(name.clone());
             }
             TableObject::HiddenTriggers { fix } => hidden = Some(fix),

@@ -14,6 +14,7 @@ use crate::model::accounting::Written;
 use crate::model::batch::{Batch, Encoded};
 use crate::model::custom_sink::{CallSupervisor, catch_panic};
 use crate::model::error::{Failure, SinkError};
+use crate::model::hazards::TopicHazards;
 use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
 use crate::model::recorded_keys::RecordedKeys;
@@ -105,6 +106,7 @@ trait OpenSink: Any + Send + Sync {
     fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary>;
     fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account>;
     fn touches(&self, record: &Record<'_>) -> Touches;
+    fn hazards(&self, topic: &str) -> TopicHazards;
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning>;
     fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String>;
     fn managed(&self, topic: &str) -> Vec<Managed>;
@@ -191,6 +193,10 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
 
     fn touches(&self, record: &Record<'_>) -> Touches {
         self.sink.touches(record)
+    }
+
+    fn hazards(&self, topic: &str) -> TopicHazards {
+        self.sink.hazards(topic)
     }
 
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
@@ -329,6 +335,10 @@ impl Sink<ErasedStore> for ErasedSink {
 
     fn touches(&self, record: &Record<'_>) -> Touches {
         self.0.touches(record)
+    }
+
+    fn hazards(&self, topic: &str) -> TopicHazards {
+        self.0.hazards(topic)
     }
 
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {

@@ -22,6 +22,7 @@ mod emptied;
 mod expired_history;
 mod filled_targets;
 mod first_start;
+mod hazards;
 mod matches;
 mod moved_topics;
 mod new_targets;
@@ -41,6 +42,7 @@ pub(crate) use self::connector::refuse_other_connector;
 use self::copied_topics::CopyCheck;
 pub(crate) use self::emptied::{EmptyTargetCheck, empty_target_check};
 use self::filled_targets::refuse_filled_targets;
+use self::hazards::HazardGuard;
 use self::matches::{MatchedTopic, PatternMatches};
 use self::moved_topics::MoveCheck;
 pub(crate) use self::new_targets::check_new_targets;
@@ -110,6 +112,7 @@ pub struct StartupCheckReport {
     /// The topics for which the warning about a missing topic id has been logged.
     pub(crate) topics_without_id: TopicSet,
     pub(crate) subscription: Subscription,
+    hazards: HazardGuard,
     /// Tracks the time until which each topic is completely written.
     pub(crate) completeness: Arc<CompletenessTracker>,
     /// The tasks that go on comparing sample records with the configuration.
@@ -195,6 +198,7 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
         refuse_unsafe_start::<S, K>(&checks, &opened, &topics, &identity).await?;
 
     // Look for problems in the tables, in sampled records and in the history of the topics.
+    let hazards = HazardGuard::new::<S, K>(&opened);
     let OpenedTargets { sink, topic_targets } = opened;
     let sink = sink.map(Arc::new);
     let samples = checks.examine_tables(sink.as_ref(), &topic_targets, &topics.partitions).await?;
@@ -237,6 +241,7 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
         claimed_topics,
         topics_without_id: TopicSet::default(),
         subscription,
+        hazards,
         completeness,
         samples,
     })

@@ -15,6 +15,7 @@ use crate::Statements;
 use crate::model::batch::{Batch, EncodingResult};
 use crate::model::custom_sink::stray_commit;
 use crate::model::error::{BadRecord, Class, Failure, SinkError};
+use crate::model::hazards::refuse_own_hazards;
 use crate::model::inbox::DedupePlan;
 use crate::model::recorded_keys::check_and_record_keys;
 use crate::model::schemas::are_unfetched;
@@ -356,6 +357,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             let config = (self.config)().map_err(as_transient_refusal)?;
             let (session, sink) =
                 open_reusing::<S, K>(&self.store, session, previous_sink, config, topics).await?;
+            refuse_own_hazards(&sink, topics)?;
             check_and_record_keys(&*self.store, &sink, topics).await?;
             Ok((session, sink))
         };

@@ -21,6 +21,7 @@ use crate::clients::schemas::Schemas;
 use crate::model::batch::Part;
 use crate::model::custom_sink::AfterCommitQueue;
 use crate::model::error::{Class, Failure};
+use crate::model::hazards::refuse_own_hazards;
 use crate::model::inbox::{self, DedupeOptions};
 use crate::model::position::{Interval, after};
 use crate::model::preview::Touches;
@@ -307,6 +308,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             self.timed(open_on::<S, K>(self.store, session, (self.config)()?, &topics)).await?;
         self.session = Some(session);
 
+        refuse_own_hazards(&sink, &topics)?;
         self.timed(check_keys(&**self.store, &sink, &topics)).await?;
         Ok(sink)
     }

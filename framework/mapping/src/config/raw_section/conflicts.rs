@@ -125,6 +125,11 @@ impl RawSection {
                  \"none\", with which deleted rows stay in the table, and a soft delete no longer marks them",
             ),
             (
+                !(debezium && by_key) && (!self.accept_in_copy.is_empty() || self.source_cascades.is_some()),
+                "accept_in_copy and source_cascades apply only to a copy, which has format = \"debezium\" and \
+                 updates its rows; remove them",
+            ),
+            (
                 debezium && sql && !reads_op,
                 "sql would also run for delete events; set when = { \"value.op\" = [\"c\", \"r\", \"u\"] } \
                  and add a table mapping for \"d\", or pass columns.op = \"value.op\"",

@@ -11,6 +11,7 @@ use serde::de::value::{Error, StrDeserializer};
 use super::events::{ChangeEventOptions, DeleteEventAction, FlattenedRecordOption};
 use super::exclusions::Exclusions;
 use super::format::ValueFormat;
+use super::section::SourceCascades;
 use super::table_config::{KeyFrom, TableConfig, TombstoneAction, UnknownFields, rules};
 use super::{ColumnOptions, FieldPath, RecordFilter};
 use super::{NullRowsAction, TableMappingSection, TruncateAction, WriteMode};
@@ -105,6 +106,9 @@ pub(super) struct RawSection {
     accept_unique_indexes: Vec<String>,
     #[serde(default)]
     harmless_triggers: bool,
+    #[serde(default)]
+    accept_in_copy: Vec<String>,
+    source_cascades: Option<SourceCascades>,
     key_from: Option<KeyFrom>,
     #[serde(default)]
     ignore_key_fields: Vec<String>,
@@ -315,6 +319,8 @@ impl TryFrom<RawSection> for TableMappingSection {
             sql,
             ignores_missing_row,
             has_harmless_triggers: written.harmless_triggers,
+            accepted_in_copy: written.accept_in_copy,
+            source_cascades: written.source_cascades,
             creates: written.create,
             requires_primary_key: false,
             is_read_only: false,

@@ -3,6 +3,7 @@
 use super::brokers::{ExistingTopics, ends, existing_topics, refuse_unsupported};
 use super::expired_history::expired_history;
 use super::filled_targets::claimed_from_the_past;
+use super::hazards::find_refused_topics;
 use super::matches::WritableTopics;
 use super::other_groups::refuse_other_groups;
 use super::registration::{TopicRegistrar, register_missing_topics, report_missing_topics};
@@ -107,8 +108,8 @@ impl<S: Store> StartupChecks<'_, S> {
         Ok(offsets_table)
     }
 
-    /// Leaves out the matched topics whose records may be in their tables already, and reports the topics
-    /// that are left out or missing.
+    /// Leaves out the matched topics whose records may be in their tables already or would spoil them, and
+    /// reports the topics that are left out or missing.
     pub(super) async fn select_topics<K: Sink<S>>(
         &self,
         matches: &PatternMatches<'_, S, K>,
@@ -122,6 +123,10 @@ impl<S: Store> StartupChecks<'_, S> {
         let moves = MoveCheck { settings, store, monitor, cluster_id: &cluster.id };
         let filled = retry.database(|| matches.with_filled_tables(&writable, named, &moves)).await?;
         writable.leave_out(filled);
+        let refused = retry
+            .database(|| find_refused_topics(settings, &**store, self.selection, &writable.opened))
+            .await?;
+        writable.leave_out(refused);
 
         if let Some(live) = live {
             retry.database(|| matches.report(&writable.left_out, live)).await?;

@@ -1,0 +1,72 @@
+//! Stops a delete whose cascade neither the source nor the copy would carry out.
+//!
+//! MySQL may leave cascaded changes out of its binlog, and replica mode turns the actions of the copy off.
+//! The children of a deleted row would then outlive it.
+
+use std::sync::OnceLock;
+
+use oncesink_engine::Reason;
+
+use super::mapping::Mapping;
+use crate::decode::debezium::{SourceDatabase, source_database};
+use crate::decode::document::Document;
+use crate::route::step::{RowAction, RowStep};
+use crate::table::column::Table;
+use crate::table::object::TableObject;
+
+pub(crate) const DECIDE_CASCADES: &str = "In the table mapping, set source_cascades = \"logged\" if the source \
+    writes cascaded changes to its binlog, or \"children-first\" if the application changes the child rows itself. \
+    If neither is true, the child rows of the copy go stale. See \"A MySQL source\" in \
+    docs/guides/copying-a-database.md";
+
+impl<T: Table> Mapping<T> {
+    /// Returns the foreign keys to a copy whose actions replica mode has turned off, each with whether it has
+    /// one for deletes. There are none once `source_cascades` is set.
+    pub(crate) fn undecided_cascades(&self) -> impl Iterator<Item = (String, bool)> {
+        let is_undecided = self.section.is_copy() && self.section.source_cascades.is_none();
+        self.table.objects().iter().filter_map(move |object| match object {
+            TableObject::DisabledAction { name, child, is_on_delete } if is_undecided => {
+                Some((format!("{name} of {child}"), *is_on_delete))
+            }
+            _ => None,
+        })
+    }
+
+    /// Sets `has_mysql_source`. A comparison writes nothing, so it needs no decision.
+    pub(super) fn choose_cascade_check(&mut self) {
+        let removes_rows = self.section.has_deleting_records() && self.section.soft.is_none();
+        let has_delete_action = self.undecided_cascades().any(|(_, is_on_delete)| is_on_delete);
+        self.has_mysql_source =
+            (removes_rows && has_delete_action && !self.section.is_read_only).then(OnceLock::new);
+    }
+}
+
+impl<T: Table> RowStep<'_, '_, T> {
+    #[inline]
+    pub(super) fn note_lost_cascade(&self) {
+        let mapping = self.mapping;
+        let Some(has_mysql_source) = &mapping.has_mysql_source else { return };
+
+        // A tombstone does not name its source, so the first event answers for it.
+        let is_from_mysql = |event: &Document<'_>| source_database(event) == Some(SourceDatabase::Mysql);
+        if let Some(event) = self.input.value {
+            has_mysql_source.get_or_init(|| is_from_mysql(event));
+        }
+        if self.action != RowAction::Delete
+            || !self.input.value.map_or_else(|| has_mysql_source.get() == Some(&true), is_from_mysql)
+        {
+            return;
+        }
+
+        self.input.doubt.note(|| {
+            let keys = mapping.undecided_cascades().filter(|(_, is_on_delete)| *is_on_delete);
+            let message = format!(
+                "table {}: the rows that refer to the deleted row may outlive it, because replica = true turns off \
+                 the ON DELETE action of their foreign keys ({}), and MySQL may not log its changes. {DECIDE_CASCADES}",
+                mapping.table.display(),
+                Vec::from_iter(keys.map(|(key, _)| key)).join(", ")
+            );
+            mapping.bad_record(self.input.record, Reason::Ambiguous, message, None)
+        });
+    }
+}
