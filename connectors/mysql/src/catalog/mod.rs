@@ -37,7 +37,7 @@ pub(crate) use charset::{Collation, trimmed};
 pub(crate) use kind::{CatalogColumnType, NAMES};
 pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
 pub(crate) use nontransactional::check_written_table;
-pub(crate) use objects::{hidden_triggers, read_objects, wasted_ids};
+pub(crate) use objects::{disabled_actions, hidden_triggers, read_objects, wasted_ids};
 pub(crate) use procedures::committing_procedures;
 pub(crate) use read::{
     RequiredOperations, creation_command, creation_in, definition_commands, definition_in, free_table_name,

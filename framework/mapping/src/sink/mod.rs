@@ -29,7 +29,7 @@ use std::marker::PhantomData;
 
 use async_trait::async_trait;
 use oncesink_engine::internal::store::events::TableKeys;
-use oncesink_engine::internal::tables::{RecordedKeys, TableWarning, TargetTable};
+use oncesink_engine::internal::tables::{RecordedKeys, TableWarning, TargetTable, TopicHazards};
 use oncesink_engine::store::Store;
 use oncesink_engine::tables::{Foreseen, Managed, TableAlteration};
 use oncesink_engine::{
@@ -310,6 +310,10 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
 
     fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
         self.mappings.has_row_key_only_in_value(record, |step| step.mapping.key.clone())
+    }
+
+    fn hazards(&self, topic: &str) -> TopicHazards {
+        self.mappings.hazards(topic)
     }
 
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {

@@ -15,6 +15,8 @@ pub struct TableBehaviour {
     pub triggers: Vec<Trigger>,
     /// Whether there may be triggers that our account cannot see.
     pub has_hidden_triggers: bool,
+    /// Whether the server would not even list the names of such triggers.
+    pub may_have_unlisted_triggers: bool,
     /// The names of the tables that its enforced foreign keys refer to, without their schemas.
     pub parents: Vec<String>,
     /// The columns through which one row depends on others. They are in a unique index or a foreign key to the
@@ -45,6 +47,7 @@ pub struct TableBehaviour {
 pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     triggers: Vec::new(),
     has_hidden_triggers: false,
+    may_have_unlisted_triggers: false,
     parents: Vec::new(),
     related_columns: Vec::new(),
     sequence_columns: Vec::new(),

@@ -14,6 +14,7 @@ use crate::model::accounting::Written;
 use crate::model::batch::{Batch, Encoded};
 use crate::model::custom_sink::{CallSupervisor, catch_panic};
 use crate::model::error::{Failure, SinkError};
+use crate::model::hazards::TopicHazards;
 use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
 use crate::model::recorded_keys::RecordedKeys;
@@ -110,6 +111,7 @@ trait OpenSink: Any + Send + Sync {
     fn letter_touches(&self, letter: &Record<'_>) -> Touches;
     fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool;
     async fn refired_triggers(&self, tx: &mut ErasedHandle, topic: &str) -> Result<Vec<String>, SinkError>;
+    fn hazards(&self, topic: &str) -> TopicHazards;
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning>;
     fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String>;
     fn managed(&self, topic: &str) -> Vec<Managed>;
@@ -216,6 +218,10 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
 
     async fn refired_triggers(&self, tx: &mut ErasedHandle, topic: &str) -> Result<Vec<String>, SinkError> {
         self.sink.refired_triggers(tx.get_mut(), topic).await
+    }
+
+    fn hazards(&self, topic: &str) -> TopicHazards {
+        self.sink.hazards(topic)
     }
 
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
@@ -374,6 +380,10 @@ impl Sink<ErasedStore> for ErasedSink {
 
     async fn refired_triggers(&self, tx: &mut ErasedHandle, topic: &str) -> Result<Vec<String>, SinkError> {
         self.0.refired_triggers(tx, topic).await
+    }
+
+    fn hazards(&self, topic: &str) -> TopicHazards {
+        self.0.hazards(topic)
     }
 
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {

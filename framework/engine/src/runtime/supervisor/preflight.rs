@@ -21,6 +21,7 @@ mod connector;
 mod copied_topics;
 mod expired_history;
 mod filled_targets;
+mod hazards;
 mod matches;
 mod moved_topics;
 mod new_targets;
@@ -40,6 +41,7 @@ use self::connector::check_connector;
 pub(crate) use self::connector::refuse_other_connector;
 use self::copied_topics::CopyCheck;
 use self::filled_targets::refuse_filled_targets;
+use self::hazards::HazardGuard;
 use self::matches::{MatchedTopic, PatternMatches};
 use self::moved_topics::MoveCheck;
 pub(crate) use self::new_targets::check_new_targets;
@@ -118,6 +120,7 @@ pub struct StartupCheckReport {
     pub(crate) topics_without_id: TopicSet,
     pub(crate) subscription: Subscription,
     pub(crate) swaps: Arc<SwapGuard>,
+    hazards: HazardGuard,
     /// Tracks the time until which each topic is completely written.
     pub(crate) completeness: Arc<CompletenessTracker>,
     /// The tasks that go on comparing sample records with the configuration.
@@ -216,6 +219,7 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
         refuse_unsafe_start::<S, K>(&checks, &opened, &topics, &identity, &handover, &starts).await?;
 
     // Look for problems in the tables, in sampled records and in the history of the topics.
+    let hazards = HazardGuard::new::<S, K>(&opened);
     let OpenedTargets { sink, topic_targets } = opened;
     let sink = sink.map(Arc::new);
     let samples = checks.examine_tables(sink.as_ref(), &topic_targets, &topics.partitions).await?;
@@ -259,6 +263,7 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
         topics_without_id: TopicSet::default(),
         subscription,
         swaps: SwapGuard::new(&settings.group),
+        hazards,
         completeness,
         samples,
     })

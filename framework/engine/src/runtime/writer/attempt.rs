@@ -15,6 +15,7 @@ use crate::Statements;
 use crate::model::batch::{Batch, EncodingResult};
 use crate::model::custom_sink::stray_commit;
 use crate::model::error::{BadRecord, Class, Failure, SinkError};
+use crate::model::hazards::refuse_own_hazards;
 use crate::model::inbox::DedupePlan;
 use crate::model::recorded_keys::check_and_record_keys;
 use crate::model::schemas::are_unfetched;
@@ -366,6 +367,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
                 let known = previous_sink.map(|previous| Arc::clone(&previous.topics)).unwrap_or_default();
                 swaps.check(&*self.store, &sink, topics, &known).await?;
             }
+            refuse_own_hazards(&sink, topics)?;
             check_and_record_keys(&*self.store, &sink, topics).await?;
             Ok((session, sink))
         };
