@@ -33,8 +33,9 @@ use crate::decode::schema::Schema;
 use crate::map::mapping::Mapping;
 use crate::map::projection::Projection;
 use crate::replica::new_columns;
+use crate::route::router::RecordRouter;
 use crate::route::step::RowStep;
-use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
+use crate::route::topic::{TableRoute, TopicRoutes};
 use crate::table::column::Table;
 
 /// A mapping with the table or the columns that it lacks for a record.

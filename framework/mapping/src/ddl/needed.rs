@@ -25,8 +25,9 @@ use crate::decode::text::TextFormat;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::row::RowBuilder;
 use crate::map::{messages, projection};
+use crate::route::router::RecordRouter;
 use crate::route::step::RowAction;
-use crate::route::topic::{RecordRouter, TopicRoutes};
+use crate::route::topic::TopicRoutes;
 use crate::sink::Database;
 use crate::table::column::{Column, Table};
 

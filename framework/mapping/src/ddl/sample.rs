@@ -13,8 +13,9 @@ use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
 use crate::decode::text::TextFormat;
 use crate::map::mapping::Mapping;
+use crate::route::router::RecordRouter;
 use crate::route::step::RowAction;
-use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
+use crate::route::topic::{TableRoute, TopicRoutes};
 use crate::table::column::Table;
 
 const SAMPLED: &str =

@@ -14,8 +14,9 @@ use crate::decode::arena::RecordArena;
 use crate::decode::json_merge::object;
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
+use crate::route::router::RecordRouter;
 use crate::route::step::RowAction;
-use crate::route::topic::{RecordRouter, TopicRoutes};
+use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
 /// The number of rows that are read for a list of names. A promotion reads all rows.

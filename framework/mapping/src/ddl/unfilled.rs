@@ -12,8 +12,9 @@ use crate::map::mapping::UnknownFieldPolicy;
 use crate::map::messages;
 use crate::map::row::RowBuilder;
 use crate::map::source::ColumnSource;
+use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep};
-use crate::route::topic::{RecordRouter, TopicRoutes};
+use crate::route::topic::TopicRoutes;
 use crate::table::column::{AcceptedValueKind, Table};
 
 /// What the rows for one table have had.

@@ -32,8 +32,9 @@ use crate::map::projection::paths as dotted_paths;
 use crate::map::source::ColumnSource;
 use crate::replica::binlog::SampledChanges;
 use crate::replica::source::{disabled_actions, lost_cascades};
+use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep};
-use crate::route::topic::{RecordRouter, TopicRoutes};
+use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
 /// The maximum number of elements that are examined in an array of rows or of values.

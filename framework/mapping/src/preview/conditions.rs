@@ -10,8 +10,9 @@ use crate::decode::document::RowLocation;
 use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::map::messages::NamedWarning;
 use crate::map::unkeyed::PLACEHOLDERS;
+use crate::route::router::RecordRouter;
 use crate::route::step::RoutedValue;
-use crate::route::topic::{RecordRouter, TableRoute, TopicRoutes};
+use crate::route::topic::{TableRoute, TopicRoutes};
 use crate::table::column::Table;
 
 /// The number of records from which a test counts as always met.

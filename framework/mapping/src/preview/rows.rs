@@ -14,8 +14,9 @@ use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
 use crate::map::source::ColumnSource;
 use crate::route::records::RecordReader;
+use crate::route::router::RecordRouter;
 use crate::route::step::{RecordResult, RowAction, RowStep};
-use crate::route::topic::{RecordRouter, TopicRoutes};
+use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 use crate::value::{self, Value, iso};
 

@@ -1,6 +1,6 @@
 //! Decides which table mappings take a record, and which rows and deletes each of them gets from it.
 //!
-//! [`topic::RecordRouter`] decodes a record and tests the `when` conditions. [`step`] splits the record into
+//! [`router::RecordRouter`] decodes a record and tests the `when` conditions. [`step`] splits the record into
 //! steps for each mapping that takes it. [`records::RecordReader`] then builds the row of each step.
 
 mod doubt;
@@ -8,6 +8,7 @@ mod envelopes;
 mod excluded;
 pub(crate) mod records;
 mod removals;
+pub(crate) mod router;
 pub(crate) mod step;
 mod tested_fields;
 pub(crate) mod topic;

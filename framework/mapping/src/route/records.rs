@@ -2,8 +2,9 @@
 
 use oncesink_engine::{BadRecord, Reason, Record};
 
+use super::router::RecordRouter;
 use super::step::{RecordResult, RowAction, RowStep};
-use super::topic::{RecordRouter, TopicRoutes};
+use super::topic::TopicRoutes;
 use crate::decode::arena::RecordArena;
 use crate::map::row::RowBuilder;
 use crate::table::column::Table;

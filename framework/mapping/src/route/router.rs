@@ -1,0 +1,338 @@
+//! [`RecordRouter`], which decodes a record and finds the table mappings that take it. [`super::topic`] defines
+//! the terms.
+//!
+//! A record can hold several values, as an array `[{..}, {..}]` or as concatenated objects `{..}{..}`. Each
+//! of them is routed separately.
+//!
+//! Invariant: every record results in a step or an error, unless the configuration or the record's format
+//! says that there is nothing to write. This module never looks into a row.
+
+use std::rc::Rc;
+
+use oncesink_engine::{BadRecord, Reason, Record};
+
+use super::doubt::Doubt;
+use super::envelopes::EnvelopeChoice;
+use super::step::{RecordResult, RoutedValue, RowAction, RowStep};
+use super::topic::{TableRoute, TopicRoutes};
+use crate::config::{CsvFields, FilterInput};
+use crate::decode::arena::RecordArena;
+use crate::decode::csv::HeaderNames;
+use crate::decode::document::{Document, DocumentDecoder, JsonNode};
+use crate::decode::error::RecordError;
+use crate::decode::json;
+use crate::decode::key::RecordKey;
+use crate::decode::text::TextDecoder;
+use crate::map::mapping::Mapping;
+use crate::table::column::Table;
+
+/// Decodes the records of one topic, and splits each into steps for the table mappings that take it.
+pub(crate) struct RecordRouter<'t, 'b, T> {
+    topic: &'t TopicRoutes<T>,
+    /// Decodes the values whose format can be detected from the record.
+    value_decoder: DocumentDecoder<'b>,
+    /// Chooses for each value whether its envelope is unwrapped. It is `None` if no choice is needed.
+    envelope_choice: Option<EnvelopeChoice<'t, T>>,
+    /// Decodes the values if the configuration treats them as text, CSV or opaque bytes.
+    configured_text_decoder: Option<TextDecoder<'t>>,
+    /// Decodes the values that have no known format, if the mappings accept them.
+    fallback_decoder: Option<TextDecoder<'t>>,
+    /// This is `None` if nothing reads the keys.
+    key_decoder: Option<DocumentDecoder<'b>>,
+    /// Whether an envelope around a key makes its record bad.
+    doubts_key_envelopes: bool,
+    /// Whether keys are only stored as bytes.
+    takes_keys_raw: bool,
+    /// Whether an array, or a series of concatenated objects, is split into separate values.
+    splits_values: bool,
+    is_debezium: bool,
+    /// How the conditions read the values, if those are CSV.
+    csv: Option<Rc<CsvFields<'t>>>,
+    /// Finds the CSV lines that may be a header.
+    header_names: Option<HeaderNames<'t>>,
+    /// Whether a value can delete the rows of any mapping.
+    has_delete_conditions: bool,
+    /// The indices of the mappings that take the current value, in the order of their steps.
+    matched: Vec<usize>,
+    doubt: Doubt,
+}
+
+impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
+    pub(crate) fn new(topic: &'t TopicRoutes<T>, arena: &'b RecordArena) -> Self {
+        let reads_key = topic.mappings().any(|mapping| mapping.reads_key || mapping.section.is_debezium)
+            || topic.has_condition_on_key();
+        let needs_whole_array = |mapping: &Mapping<T>| {
+            // `rows = "value"` has an empty path, and makes the elements the rows of a single value.
+            let has_rows_at_root = mapping.section.rows.as_ref().is_some_and(Vec::is_empty);
+            has_rows_at_root || mapping.stores_arrays_whole()
+        };
+
+        Self {
+            topic,
+            value_decoder: DocumentDecoder::new(topic.unwraps_values(), arena),
+            envelope_choice: topic.envelope_choice(),
+            configured_text_decoder: topic.configured_text_decoder(),
+            fallback_decoder: topic.fallback_decoder(),
+            key_decoder: reads_key.then(|| DocumentDecoder::new(topic.unwraps_keys(), arena)),
+            // No option changes a key that is only stored as bytes.
+            doubts_key_envelopes: topic.implies_wrapped_keys()
+                && topic.has_envelope_options()
+                && !topic.takes_keys_raw(),
+            takes_keys_raw: topic.takes_keys_raw(),
+            splits_values: !topic.mappings().any(needs_whole_array),
+            is_debezium: topic.is_debezium(),
+            csv: topic.csv_fields(arena).map(Rc::new),
+            header_names: topic.csv_format().and_then(HeaderNames::new),
+            has_delete_conditions: topic.mappings().any(|mapping| mapping.section.deletes_by_value()),
+            matched: Vec::new(),
+            doubt: Doubt::default(),
+        }
+    }
+
+    /// Calls `on_step` with the steps of a record in their order. Stops at the first error.
+    #[inline]
+    pub(crate) fn route(
+        &mut self,
+        record: &Record<'b>,
+        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+    ) -> RecordResult {
+        self.route_values(record, &mut |input| input.for_each_step(on_step))
+    }
+
+    /// Returns the doubt that makes the last record bad, if it had no error.
+    #[inline]
+    pub(crate) fn take_doubt(&mut self) -> Option<Box<BadRecord>> {
+        self.doubt.take()
+    }
+
+    /// Calls `on_value` with each value of a record, even if no mapping takes it. Stops at the first error.
+    #[inline]
+    pub(crate) fn route_values(
+        &mut self,
+        record: &Record<'b>,
+        on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
+    ) -> RecordResult {
+        self.doubt.take();
+
+        // An unreadable key is an error only for the mappings and conditions that need it.
+        let key = self.decode_key(record);
+        let decoded = self.decode_value(record);
+        // Only a value that was split has an index among its parts.
+        let no_index = None;
+        let value = match &decoded {
+            Some(Err(error)) => return self.topic.skip_or_reject(record, &key, error.clone()),
+            Some(Ok(value)) if !value.is_null() => value,
+            _tombstone => return self.route_value(record, None, &key, no_index, on_value),
+        };
+
+        if self.splits_values && value.starts_with(b'[') {
+            return match value.node().elements() {
+                Ok(elements) => self.route_split_values(record, elements, &key, on_value),
+                Err(error) => self.topic.skip_or_reject(record, &key, error),
+            };
+        }
+
+        // Concatenated objects first fail as invalid JSON, before any step is emitted. They are split only
+        // after that failure, so ordinary records pay nothing.
+        match self.route_value(record, Some(value), &key, no_index, on_value) {
+            Err(bad) if self.splits_values && bad.reason == Reason::InvalidJson => {
+                let objects = json::split_concatenated(value.node().raw).ok_or(bad)?;
+                let objects = objects.into_iter().map(|raw| JsonNode { raw, schema: None }).collect();
+                self.route_split_values(record, objects, &key, on_value)
+            }
+            result => result,
+        }
+    }
+
+    /// Calls `on_step` with a delete for each mapping, as if the record had no value and met all conditions.
+    /// A replay uses this to find the rows that a record may concern if its value cannot be read.
+    pub(crate) fn route_key(
+        &mut self,
+        record: &Record<'b>,
+        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+    ) -> RecordResult {
+        let key = &self.decode_key(record);
+        let topic = self.topic;
+        let tested = FilterInput {
+            record,
+            value: None,
+            key,
+            is_debezium: self.is_debezium,
+            csv: None,
+            typed_marks: &[],
+        };
+        let input = &RoutedValue {
+            topic,
+            matched: &[],
+            delete_count: 0,
+            record,
+            value: None,
+            key,
+            nth: None,
+            tested,
+            doubt: &self.doubt,
+        };
+
+        for (section, route) in topic.sections.iter().enumerate() {
+            let Some(mapping) = route.mapping() else { continue };
+            on_step(&input.step(section, mapping, (RowAction::Delete, None), None))?;
+        }
+        Ok(())
+    }
+
+    /// Decodes a record's key, unless nothing reads it.
+    #[inline]
+    fn decode_key(&mut self, record: &Record<'b>) -> Result<RecordKey<'b>, RecordError> {
+        let Some(decoder) = &mut self.key_decoder else { return Ok(RecordKey::None) };
+        if self.doubts_key_envelopes && record.key().is_some_and(|key| decoder.payload_of(key).is_some()) {
+            self.doubt.note(|| self.topic.closed_envelope(record, true));
+        }
+
+        match record.key() {
+            None => Ok(RecordKey::None),
+            // Unlike `decode`, `parse` does not ask the registry. The key is still parsed, because a change
+            // event may need its fields. If that fails, the key counts as absent and not as an error, because
+            // the columns store only its bytes.
+            Some(bytes) if self.takes_keys_raw && record.has_registry() => {
+                RecordKey::parse(bytes, decoder).or(Ok(RecordKey::None))
+            }
+            Some(_) => RecordKey::decode(record, decoder),
+        }
+    }
+
+    /// Decodes a record's value with the decoder that applies to it. Returns `None` if it has no value.
+    #[inline]
+    fn decode_value(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, RecordError>> {
+        self.choose_envelope(record, record.value().unwrap_or_default());
+
+        let fallback = || self.fallback_decoder.as_ref().filter(|decoder| decoder.is_needed(record));
+        match self.configured_text_decoder.as_ref().or_else(fallback) {
+            Some(text_decoder) => text_decoder.decode_value(record, &mut self.value_decoder),
+            None => self.value_decoder.decode_value(record),
+        }
+    }
+
+    /// Decides whether the envelope of a value is unwrapped, if no option does.
+    #[inline]
+    fn choose_envelope(&mut self, record: &Record<'b>, value: &'b [u8]) {
+        let Some(choice) = &self.envelope_choice else { return };
+
+        // No option changes a value that is only stored as bytes.
+        if choice.configure_decoder(value, &mut self.value_decoder)
+            && self.configured_text_decoder.is_none()
+            && self.topic.has_envelope_options()
+        {
+            self.doubt.note(|| self.topic.closed_envelope(record, false));
+        }
+    }
+
+    /// Routes each of the values into which a record was split. Each can have its own envelope.
+    fn route_split_values(
+        &mut self,
+        record: &Record<'b>,
+        values: Vec<JsonNode<'b>>,
+        key: &Result<RecordKey<'b>, RecordError>,
+        on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
+    ) -> RecordResult {
+        for (nth, node) in values.into_iter().enumerate() {
+            let bytes = node.raw.as_bytes();
+            self.choose_envelope(record, bytes);
+
+            let payload =
+                self.value_decoder.open_envelope(bytes).map_err(|error| self.topic.reject(record, error))?;
+            let value = payload.unwrap_or_else(|| self.value_decoder.document(node));
+            self.route_value(record, Some(&value), key, Some(nth), on_value)?;
+        }
+        Ok(())
+    }
+
+    /// Finds the mappings that take one value, which is `None` for a tombstone. `nth` is the position of
+    /// the value in its record, or `None` if the record was not split.
+    fn route_value(
+        &mut self,
+        record: &Record<'b>,
+        value: Option<&Document<'b>>,
+        key: &Result<RecordKey<'b>, RecordError>,
+        nth: Option<usize>,
+        on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
+    ) -> RecordResult {
+        let topic = self.topic;
+        let csv = self.csv.clone();
+        let input = FilterInput {
+            record,
+            value,
+            key,
+            is_debezium: self.is_debezium,
+            csv: csv.as_deref(),
+            typed_marks: &topic.typed_marks,
+        };
+        let reject = |error| topic.reject(record, error);
+
+        self.match_mappings(input).map_err(reject)?;
+
+        // A CSV header that no skip mapping has caught must not be written as a row.
+        if let Some(text_decoder) = &self.configured_text_decoder
+            && let Some(value) = value
+            && self.matched.first().is_some_and(|first| topic.sections[*first].mapping().is_some())
+        {
+            text_decoder.refuse_header(value).map_err(reject)?;
+            if self.header_names.as_ref().is_some_and(|names| names.may_be_header(record, value, nth)) {
+                self.doubt.note(|| *reject(RecordError::new(Reason::Ambiguous, HeaderNames::ADVICE)));
+            }
+        }
+
+        let mut delete_count = 0;
+        if value.is_none() {
+            // Parent tables are configured first, but child rows must be deleted before their parents.
+            self.matched.reverse();
+        } else if self.has_delete_conditions {
+            delete_count = self.put_deletes_first(input).map_err(reject)?;
+        }
+
+        let routed = RoutedValue {
+            topic,
+            matched: &self.matched,
+            delete_count,
+            record,
+            value,
+            key,
+            nth,
+            tested: input,
+            doubt: &self.doubt,
+        };
+        routed.note_doubtful_removals();
+        on_value(&routed)
+    }
+
+    /// Fills `matched` with the mappings that take a value, up to and including the first one that skips it.
+    #[inline]
+    fn match_mappings(&mut self, input: FilterInput<'_, 'b>) -> Result<(), RecordError> {
+        self.matched.clear();
+        for (index, section) in self.topic.sections.iter().enumerate() {
+            if !section.takes(input)? {
+                continue;
+            }
+
+            self.matched.push(index);
+            if matches!(section, TableRoute::Skip(_)) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Moves the mappings whose rows the value deletes to the front, and returns their number. They are put
+    /// in reverse order, so that child rows are deleted before their parents. For example, `[a, b, c]`
+    /// becomes `[c, a, b]` if `a` and `c` delete.
+    fn put_deletes_first(&mut self, input: FilterInput<'_, 'b>) -> Result<usize, RecordError> {
+        let mut delete_count = 0;
+        for position in 0..self.matched.len() {
+            let mapping = self.topic.sections[self.matched[position]].mapping();
+            if mapping.map_or(Ok(false), |mapping| mapping.is_deleted_by(input))? {
+                self.matched[..=position].rotate_right(1);
+                delete_count += 1;
+            }
+        }
+        Ok(delete_count)
+    }
+}
