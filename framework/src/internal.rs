@@ -1,9 +1,9 @@
 //! Items that only oncesink's own crates need. They may change in any version.
 
 pub use oncesink_engine::internal::{
-    DeliveryGuarantee, FailureCause, TopicIdSupport, command_hints, config, custom_sink, entries, host_name,
-    http, id_paths, kafka, letters, metrics, observer, read_text, refuse_swapped, rehearse, relay, schemas,
-    store, tables,
+    DeliveryGuarantee, FailureCause, PartitionTail, TopicIdSupport, command_hints, config, custom_sink,
+    entries, host_name, http, id_paths, kafka, letters, metrics, observer, read_text, refuse_swapped,
+    rehearse, relay, schemas, store, tables,
 };
 #[cfg(feature = "mysql")]
 pub use oncesink_mysql::internal as mysql;

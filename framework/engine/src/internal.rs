@@ -4,6 +4,7 @@
 pub use crate::clients::ca_file;
 pub use crate::clients::credentials::aws::RdsIamLogin;
 pub use crate::clients::diagnose;
+pub use crate::model::batch::PartitionTail;
 pub use crate::model::custom_sink;
 pub use crate::model::error::FailureCause;
 pub use crate::model::preview::OrderedVersion;

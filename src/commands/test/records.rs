@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use oncesink::config::SinkSection;
+use oncesink::internal::PartitionTail;
 use oncesink::value::{self, ColumnReadOptions, ValueInterpretation};
 use oncesink::{Part, SliceBuilder, TopicPartition, Topics};
 use serde::Deserialize;
@@ -43,7 +44,8 @@ pub(super) fn parse(
     let topics = Topics::parse(&sink.topics).map_err(CliError::configuration)?;
     let only = topics.names().first().filter(|_| sink.topics.len() == 1).map(|name| &**name);
 
-    let part = |nth, json: &RawValue| {
+    let mut tails = BTreeMap::new();
+    let mut part = |nth, json: &RawValue| {
         let line = match test.whole {
             // The message from serde is not used, because it would quote a value.
             true => serde_json::from_str(json.get())
@@ -62,6 +64,7 @@ pub(super) fn parse(
             })?,
             nth,
             test.whole,
+            &mut tails,
         )
     };
 
@@ -76,7 +79,14 @@ pub(super) fn parse(
 
 impl RecordLine<'_> {
     /// Builds the record. With `whole`, a JSON string stands for its content, which need not be JSON itself.
-    fn part(&self, topic: &str, nth: i64, whole: bool) -> Result<Part, String> {
+    /// `tails` has the end of the earlier lines of each partition.
+    fn part(
+        &self,
+        topic: &str,
+        nth: i64,
+        whole: bool,
+        tails: &mut BTreeMap<TopicPartition, PartitionTail>,
+    ) -> Result<Part, String> {
         let bytes = |json: &RawValue| {
             value::text(json.get()).ok().filter(|_| whole).unwrap_or(json.get().into()).as_bytes().to_vec()
         };
@@ -100,8 +110,15 @@ impl RecordLine<'_> {
 
         let headers: Vec<_> = self.headers.iter().map(|(name, value)| (name, value.map(bytes))).collect();
         let headers = headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
-        let mut slice = SliceBuilder::new(TopicPartition::new(topic, self.partition.into()), offset);
+        let place = TopicPartition::new(topic, self.partition.into());
+        let mut slice = SliceBuilder::new(place.clone(), offset);
         slice.push(offset, self.timestamp.or(Some(0)), None, key.as_deref(), value.as_deref(), headers);
-        Ok(Part::whole(Arc::new(slice.build())))
+
+        // Only an offset that the line states can leave a gap.
+        if self.offset.is_none() {
+            tails.remove(&place);
+        }
+        let tail = tails.entry(place.clone()).or_insert_with(|| PartitionTail::new(place, offset, false));
+        Ok(Part::whole(Arc::new(tail.finish(slice))))
     }
 }

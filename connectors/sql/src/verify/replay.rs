@@ -252,14 +252,21 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
 /// Returns the records of a part, each replayed dead letter with the content that was written for it.
 fn with_contents(part: &Part, contents: &BTreeMap<i64, ReplayedContent>) -> Part {
     let mut slice = SliceBuilder::new(part.topic_partition().clone(), part.interval().from);
-    for record in part.records() {
+    let original = part.slice();
+
+    // The records that are left out stay in the slice, where they would otherwise look like gaps.
+    for record in (0..original.len()).filter_map(|index| original.record(index)) {
         let (key, value) = match contents.get(&record.offset()) {
             Some(content) => (content.key.as_deref(), content.value.as_deref()),
             None => (record.key(), record.value()),
         };
         slice.push(record.offset(), record.timestamp(), None, key, value, record.headers().bytes());
     }
-    Part::whole(Arc::new(slice.build()))
+
+    let kept: HashSet<i64> = part.records().map(|record| record.offset()).collect();
+    let mut replaced = Part::whole(Arc::new(slice.build_instead_of(original)));
+    leave_out(&mut replaced, |offset| !kept.contains(&offset));
+    replaced
 }
 
 fn leave_out(part: &mut Part, mut is_left_out: impl FnMut(i64) -> bool) {

@@ -5,7 +5,9 @@
 //! covers. A *batch* consists of the parts of one transaction, at most one per partition.
 
 mod part;
+mod tail;
 pub use part::{Part, RecordIter};
+pub use tail::PartitionTail;
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,6 +15,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::{Mutex, PoisonError};
 
+use self::tail::SliceLead;
 use crate::model::custom_sink::AfterCommit;
 use crate::model::dead_letter::DeadLetter;
 use crate::model::error::BadRecord;
@@ -67,6 +70,7 @@ pub struct SliceEnd {
 pub struct Slice {
     place: TopicPartition,
     interval: Interval,
+    lead: SliceLead,
     end: SliceEnd,
     entries: Vec<RecordEntry>,
     headers: Vec<HeaderSpan>,
@@ -117,7 +121,7 @@ impl Slice {
         Record {
             place: &self.place,
             lookups: &self.lookups,
-            siblings: &self.entries,
+            slice: self,
             offset: entry.offset,
             timestamp: entry.timestamp,
             key: entry.key.map(|span| span.of(&self.arena)),
@@ -169,6 +173,7 @@ impl SliceBuilder {
         let slice = Slice {
             place,
             interval: Interval::empty(from),
+            lead: SliceLead::at(from, from == 0),
             end: SliceEnd::default(),
             entries: Vec::new(),
             headers: Vec::new(),
@@ -204,6 +209,23 @@ impl SliceBuilder {
             self.slice.lookups.inflated.add(offset, key, value);
         }
 
+        let entry = self.copy_entry(offset, timestamp, leader_epoch, key, value, headers);
+        self.slice.entries.push(entry);
+        self.slice.interval.to = after(offset);
+        self.slice.end = SliceEnd { leader_epoch, timestamp };
+    }
+
+    /// Copies the bytes of a record into the arena, and returns its entry.
+    #[inline]
+    fn copy_entry<'h>(
+        &mut self,
+        offset: i64,
+        timestamp: Option<i64>,
+        leader_epoch: Option<i32>,
+        key: Option<&[u8]>,
+        value: Option<&[u8]>,
+        headers: impl IntoIterator<Item = (&'h [u8], Option<&'h [u8]>)>,
+    ) -> RecordEntry {
         let key = key.map(|bytes| self.copy(bytes));
         let value = value.map(|bytes| self.copy(bytes));
         let first = self.slice.headers.len() as u32;
@@ -212,9 +234,7 @@ impl SliceBuilder {
             self.slice.headers.push(span);
         }
         let headers = (first, self.slice.headers.len() as u32);
-        self.slice.entries.push(RecordEntry { offset, timestamp, leader_epoch, key, value, headers });
-        self.slice.interval.to = after(offset);
-        self.slice.end = SliceEnd { leader_epoch, timestamp };
+        RecordEntry { offset, timestamp, leader_epoch, key, value, headers }
     }
 
     /// Advances to `offset` without a record. This happens at the end of a partition, after control records

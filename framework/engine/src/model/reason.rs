@@ -62,13 +62,15 @@ pub enum Reason {
     UnreadField,
     /// The record can be understood in several ways, and no option says which is meant.
     Ambiguous,
+    /// Compaction has removed the delete event before a tombstone, which cannot safely take its place.
+    LoneTombstone,
     /// A handler rejected the record with a code of its own.
     Custom(RejectionCode),
 }
 
 impl Reason {
     /// All reasons except [`Reason::Custom`].
-    pub const ALL: [Self; 28] = [
+    pub const ALL: [Self; 29] = [
         Self::InvalidJson,
         Self::InvalidUtf8,
         Self::Tombstone,
@@ -97,12 +99,13 @@ impl Reason {
         Self::InvalidRecord,
         Self::UnreadField,
         Self::Ambiguous,
+        Self::LoneTombstone,
     ];
 
     /// Returns whether `on_bad_record = "skip"` drops a record with this reason. Otherwise, the record may be
     /// valid and only lacks a decision in the configuration, so it stops its partition.
     pub const fn is_skippable(self) -> bool {
-        !matches!(self, Self::UnreadField | Self::Ambiguous)
+        !matches!(self, Self::UnreadField | Self::Ambiguous | Self::LoneTombstone)
     }
 
     /// Returns the general reason of which this one is a special case, or else this reason.
@@ -158,7 +161,11 @@ impl Reason {
             | Self::ForeignKey
             | Self::Check
             | Self::Trigger => "constraint",
-            Self::UnknownField | Self::UnknownRecord | Self::UnreadField | Self::Ambiguous => "mapping",
+            Self::UnknownField
+            | Self::UnknownRecord
+            | Self::UnreadField
+            | Self::Ambiguous
+            | Self::LoneTombstone => "mapping",
         }
     }
 
@@ -193,6 +200,7 @@ impl Reason {
             Self::InvalidRecord => "invalid_record",
             Self::UnreadField => "unread_field",
             Self::Ambiguous => "ambiguous",
+            Self::LoneTombstone => "lone_tombstone",
             Self::Custom(code) => code.as_str(),
         }
     }

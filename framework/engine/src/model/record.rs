@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
-use crate::model::batch::RecordEntry;
+use crate::model::batch::Slice;
 use crate::model::custom_sink;
 use crate::model::error::{BadRecord, Reason, SinkError};
 use crate::model::schemas::SchemaLookups;
@@ -38,7 +38,7 @@ impl fmt::Display for TopicPartition {
     }
 }
 
-/// A Kafka record, borrowed from the [`Slice`](crate::Slice) that holds it.
+/// A Kafka record, borrowed from the [`Slice`] that holds it.
 #[derive(Clone, Copy)]
 pub struct Record<'a> {
     pub(crate) place: &'a TopicPartition,
@@ -48,8 +48,7 @@ pub struct Record<'a> {
     pub(crate) value: Option<&'a [u8]>,
     pub(crate) headers: Headers<'a>,
     pub(crate) lookups: &'a SchemaLookups,
-    /// All records of the slice, including this one.
-    pub(crate) siblings: &'a Vec<RecordEntry>,
+    pub(crate) slice: &'a Slice,
 }
 
 impl<'a> Record<'a> {

@@ -229,6 +229,14 @@ impl Part {
         Some(self.cut(self.index_of(offset)?, offset))
     }
 
+    /// Returns the piece before the record at `offset`. It leaves out the last offset of a gap before that
+    /// record, so that a reader which starts at its end still sees the gap.
+    pub(crate) fn before_gap(&self, offset: i64) -> Option<Self> {
+        let (before, _) = self.before(offset)?;
+        let records_end = before.entries().last().map_or(self.interval.from, |entry| after(entry.offset));
+        Some(before.cut(before.last, records_end.max(offset - 1)).0)
+    }
+
     /// Splits the part after its first `count` records. Returns `None` if either piece would have no record.
     pub(crate) fn split_at(&self, count: usize) -> Option<(Self, Self)> {
         if count == 0 || count >= self.read() {

@@ -95,7 +95,7 @@ impl<'a> Record<'a> {
         }
 
         if self.lookups.served.get().is_some_and(|(cache, _)| cache.is_glue) {
-            let offsets = self.siblings.iter().map(|entry| entry.offset);
+            let offsets = self.slice.held_offsets();
             return glue::frame(bytes, || {
                 self.lookups.inflated.place(offsets, self.offset, file == KEY_FILE)
             });

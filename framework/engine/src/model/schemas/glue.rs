@@ -45,7 +45,7 @@ impl InflatedPayloads {
         // Records without a compressed payload need no entry.
         if payloads.iter().any(|payload| payload.get().is_some()) {
             let mut records = self.records.take().unwrap_or_default();
-            records.push((offset, payloads));
+            records.insert(records.partition_point(|(other, _)| *other < offset), (offset, payloads));
             self.records = records.into();
             self.bytes += size;
         }

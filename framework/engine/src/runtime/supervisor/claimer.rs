@@ -114,6 +114,20 @@ impl TopicSet {
     }
 }
 
+/// A set of partitions that several tasks share.
+#[derive(Default)]
+pub(crate) struct PartitionSet(Mutex<BTreeSet<TopicPartition>>);
+
+impl PartitionSet {
+    fn insert(&self, place: &TopicPartition) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(place.clone());
+    }
+
+    pub(crate) fn contains(&self, place: &TopicPartition) -> bool {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).contains(place)
+    }
+}
+
 /// A semaphore that limits how many claims wait for a locked row, each on its own connection.
 pub(crate) struct LockWaitPermits(Semaphore);
 
@@ -150,6 +164,8 @@ pub(crate) struct Claimer<S> {
     pub(crate) query_turn: tokio::sync::Mutex<()>,
     /// The offsets up to which `resume --dead-letter` applies.
     pub(crate) ranges: DeadLetterRangeCache,
+    /// The partitions whose stored offset was the first one of their log.
+    pub(crate) read_from_beginning: PartitionSet,
     pub(crate) current: CurrentClaims,
     /// The sink's status, which shows what each claim is waiting for.
     pub(crate) live: Arc<LiveSink>,

@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::model::batch::{Part, SliceBuilder};
+use crate::model::batch::{Part, PartitionTail, SliceBuilder};
 use crate::model::record::TopicPartition;
 use crate::model::settings::BatchLimits;
 use crate::runtime::writer::buffered::FirstRecordTime;
@@ -48,6 +48,8 @@ pub(crate) struct BatchBuilder {
     slots: HashMap<TopicPartition, usize>,
     /// The index used for the previous record. Consecutive records usually belong to the same partition.
     last_slot: usize,
+    /// What the earlier batches have read of each partition.
+    tails: HashMap<TopicPartition, PartitionTail>,
     /// The topic names seen so far, which all `TopicPartition`s share.
     topics: HashSet<Arc<str>>,
     /// The average records and bytes per partition in the previous batch. New slices reserve this capacity,
@@ -73,6 +75,7 @@ impl BatchBuilder {
             counts_decompressed: false,
             builders: Vec::new(),
             slots: HashMap::new(),
+            tails: HashMap::new(),
             topics: HashSet::new(),
             last_slot: 0,
             average_records: 0,
@@ -105,6 +108,11 @@ impl BatchBuilder {
             }
         };
         TopicPartition { topic: name, partition }
+    }
+
+    /// Prepares for the records of a partition from the offset `start` on.
+    pub(crate) fn begin(&mut self, place: &TopicPartition, start: i64, is_from_beginning: bool) {
+        self.tails.insert(place.clone(), PartitionTail::new(place.clone(), start, is_from_beginning));
     }
 
     /// Returns the builder of a partition. A new builder starts at offset `from`.
@@ -144,6 +152,7 @@ impl BatchBuilder {
 
     /// Drops the collected records of a partition, and returns their number.
     pub(crate) fn discard(&mut self, place: &TopicPartition) -> usize {
+        self.tails.remove(place);
         let Some(slot) = self.slots.remove(place) else { return 0 };
         let builder = self.builders.swap_remove(slot);
         // `swap_remove` has moved the last builder into this slot.
@@ -207,7 +216,11 @@ impl BatchBuilder {
             .builders
             .drain(..)
             .filter(|builder| !builder.is_untouched())
-            .map(|builder| Part::whole(Arc::new(builder.build())))
+            .map(|builder| match self.tails.get_mut(builder.place()) {
+                Some(tail) => tail.finish(builder),
+                None => builder.build(),
+            })
+            .map(|slice| Part::whole(Arc::new(slice)))
             .collect();
         parts.sort_by(|a, b| a.topic_partition().cmp(b.topic_partition()));
         parts

@@ -79,6 +79,8 @@ pub(crate) enum WriterInstruction {
         claim: ClaimNumber,
         fence: Fence,
         start: i64,
+        /// Whether this process has read the partition from its first offset, or is about to.
+        is_from_beginning: bool,
         /// The topic id that the claim has found, if the brokers report ids.
         topic_id: Option<String>,
         /// Whether the partition has failed before, and gets its own transactions until it has committed.
@@ -385,6 +387,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 claim,
                 fence,
                 start,
+                is_from_beginning,
                 topic_id,
                 is_isolated,
                 foreign_key_waited_until,
@@ -404,6 +407,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     foreign_key_waited_until,
                     dead_letter_until,
                 });
+                self.batch_builder.begin(&partition, start, is_from_beginning);
                 self.buffered_counts.hand_over(&partition);
             }
             WriterInstruction::Release { place, claim, finish } => {

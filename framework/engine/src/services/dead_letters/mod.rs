@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
-use crate::model::batch::{Part, SliceBuilder};
+use crate::model::batch::{Part, PartitionTail, SliceBuilder};
 use crate::model::error::Failure;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
@@ -119,7 +119,10 @@ pub fn records(place: &TopicPartition, contents: &[DeadLetterContent]) -> Result
         })?;
         slice.push(*offset, *timestamp, None, key.as_deref(), value.as_deref(), headers);
     }
-    Ok(Part::whole(Arc::new(slice.build())))
+
+    // The records between dead letters are unknown, so a tombstone among them counts as one after a gap.
+    let slice = PartitionTail::new(place.clone(), 0, false).finish(slice);
+    Ok(Part::whole(Arc::new(slice)))
 }
 
 /// A partition's stored offset, with its resets and replays.

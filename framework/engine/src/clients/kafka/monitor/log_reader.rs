@@ -10,7 +10,7 @@ use super::Monitor;
 use super::reader::{PartitionReader, REPORTS_SKIPS, ReaderEvent, is_skipping};
 use crate::clients::kafka::ClientError;
 use crate::clients::kafka::ffi::RawRecord;
-use crate::model::batch::{Part, SliceBuilder};
+use crate::model::batch::{Part, PartitionTail, SliceBuilder};
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 
@@ -26,6 +26,7 @@ pub struct LogReader {
     reader: Arc<PartitionReader>,
     place: TopicPartition,
     inflates: bool,
+    tail: PartitionTail,
 }
 
 impl Monitor {
@@ -64,7 +65,8 @@ impl Monitor {
         overrides: &[(&str, &str)],
     ) -> Result<LogReader, ClientError> {
         let reader = PartitionReader::new(&self.reader_config(group, overrides))?;
-        Ok(LogReader { reader: Arc::new(reader), place: place.clone(), inflates: false })
+        let tail = PartitionTail::new(place.clone(), 0, false);
+        Ok(LogReader { reader: Arc::new(reader), place: place.clone(), inflates: false, tail })
     }
 }
 
@@ -82,6 +84,7 @@ impl LogReader {
     /// Starts to read at `from`. The partition is assigned again each time, so that no end-of-partition event
     /// from an earlier read is delivered.
     pub fn begin(&mut self, from: i64) -> Result<(), String> {
+        self.tail = PartitionTail::new(self.place.clone(), from, false);
         self.reader
             .assign(&self.place.topic, [(self.place.partition, from)])
             .map_err(|error| error.to_string())
@@ -96,13 +99,18 @@ impl LogReader {
         let slice = SliceBuilder::new(self.place.clone(), left.from).inflating(self.inflates);
         let within = *left;
         let read = tokio::task::spawn_blocking(move || piece(&reader, slice, within));
-        let part = read.await.map_err(|error| error.to_string())??;
+        let slice = read.await.map_err(|error| error.to_string())??;
+        let part = Part::whole(Arc::new(self.tail.finish(slice)));
         left.from = part.interval().to;
         Ok(Some(part))
     }
 }
 
-fn piece(reader: &PartitionReader, mut slice: SliceBuilder, within: Interval) -> Result<Part, String> {
+fn piece(
+    reader: &PartitionReader,
+    mut slice: SliceBuilder,
+    within: Interval,
+) -> Result<SliceBuilder, String> {
     let mut heard = Instant::now();
     while slice.to() < within.to && slice.len() < PIECE_RECORDS && slice.buffered_bytes() < PIECE_BYTES {
         match reader.poll() {
@@ -132,5 +140,5 @@ fn piece(reader: &PartitionReader, mut slice: SliceBuilder, within: Interval) ->
         }
     }
 
-    Ok(Part::whole(Arc::new(slice.build())))
+    Ok(slice)
 }

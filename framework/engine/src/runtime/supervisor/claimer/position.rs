@@ -38,6 +38,9 @@ impl<S: Store> Claimer<S> {
             } else if PositionValidity::new(row.offset, &ends) == PositionValidity::Readable
                 || is_left_to_epoch_check(&want, &row, &ends)
             {
+                if row.offset == ends.log_start {
+                    self.read_from_beginning.insert(&want.place);
+                }
                 self.send_result(ClaimResult::claimed(want, claim, row));
             } else {
                 tokio::spawn(Arc::clone(&self).confirm(want, claim, row));

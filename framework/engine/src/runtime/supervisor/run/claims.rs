@@ -37,6 +37,11 @@ impl<S: Store> ClaimQueue<S> {
         self.claimer.current.retain(|place, claim| partitions.is_current(place, claim));
     }
 
+    /// Returns whether a claim of this run has found the partition at its first offset.
+    pub(super) fn has_read_from_beginning(&self, place: &TopicPartition) -> bool {
+        self.claimer.read_from_beginning.contains(place)
+    }
+
     /// Returns the ranges of `resume --dead-letter` that the claims have found.
     pub(super) fn dead_letter_ranges(&self) -> &DeadLetterRangeCache {
         &self.claimer.ranges

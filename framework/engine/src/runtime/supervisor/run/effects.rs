@@ -41,6 +41,7 @@ impl<S: Store> Supervisor<S> {
                 let dead_letter_until = self.claims.dead_letter_ranges().end(&place);
                 let hand_over = WriterInstruction::HandOver {
                     topic_id: self.topics.claimed_id(&place.topic),
+                    is_from_beginning: self.claims.has_read_from_beginning(&place),
                     place,
                     claim,
                     fence,

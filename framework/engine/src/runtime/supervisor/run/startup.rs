@@ -32,7 +32,7 @@ use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::runtime::memory::MemoryShare;
 use crate::runtime::supervisor::claimer::{
-    ClaimResult, Claimer, CurrentClaims, DeadLetterRangeCache, LockWaitPermits,
+    ClaimResult, Claimer, CurrentClaims, DeadLetterRangeCache, LockWaitPermits, PartitionSet,
 };
 use crate::runtime::supervisor::expiry::EventIdExpiry;
 use crate::runtime::supervisor::foreign_members::ForeignMemberWatcher;
@@ -285,6 +285,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             lock_waits: LockWaitPermits::default(),
             query_turn: tokio::sync::Mutex::default(),
             ranges: DeadLetterRangeCache::new(settings.dead_letter_ranges.clone()),
+            read_from_beginning: PartitionSet::default(),
             current: CurrentClaims::default(),
             live: Arc::clone(live),
             claim_results,

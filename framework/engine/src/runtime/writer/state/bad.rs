@@ -213,7 +213,15 @@ impl WriterState {
         reason: GiveUpReason,
         effects: &mut Vec<WriterEffect>,
     ) -> Option<ClaimedPart> {
-        let Some((before, _)) = claimed.part.before(offset) else { return Some(claimed) };
+        let before = match &reason {
+            // Without its gap, the tombstone would be ignored after a restart. `skip` has just that effect.
+            GiveUpReason::Stopped { bad, .. } if bad.reason == Reason::LoneTombstone => {
+                claimed.part.before_gap(offset)
+            }
+            _ => claimed.part.before(offset).map(|(before, _)| before),
+        };
+        let Some(before) = before else { return Some(claimed) };
+
         self.forget(claimed.place(), claimed.claim, effects);
         if before.interval().is_empty() {
             let (place, claim) = (claimed.place().clone(), claimed.claim);
