@@ -13,6 +13,7 @@ mod prepared;
 mod replies;
 mod script;
 mod search;
+mod spelling;
 mod sql_builder;
 mod upsert;
 

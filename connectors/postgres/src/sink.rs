@@ -92,6 +92,14 @@ impl Database for Postgres {
         plan.truncates.iter().map(|(table, from)| (&**table, *from)).collect()
     }
 
+    fn has_inferred_delete(plan: &EncodedBatch) -> bool {
+        plan.summary.has_inferred_delete()
+    }
+
+    async fn delete_action(tx: &mut Tx, table: &Table) -> Result<Option<String>, SinkError> {
+        Ok(catalog::delete_action(tx, table).await?)
+    }
+
     fn is_same(one: &Table, other: &Table) -> bool {
         one.fingerprint == other.fingerprint
     }

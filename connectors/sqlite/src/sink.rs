@@ -63,6 +63,14 @@ impl Database for Sqlite {
         plan.truncates()
     }
 
+    fn has_inferred_delete(plan: &BatchChanges) -> bool {
+        plan.has_inferred_delete()
+    }
+
+    async fn delete_action(tx: &mut Tx, table: &Table) -> Result<Option<String>, SinkError> {
+        Ok(catalog::delete_action(tx, table).await?)
+    }
+
     fn is_same(one: &Table, other: &Table) -> bool {
         one.name == other.name
     }

@@ -25,7 +25,7 @@ use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
 use crate::map::source::ColumnSource;
 use crate::route::records::RecordReader;
-use crate::route::step::{RowAction, RowStep};
+use crate::route::step::{RowAction, RowStep, StepKind};
 use crate::route::topic::TableRoute;
 use crate::table::column::{AcceptedValueKind, Cell, Column, Table};
 use crate::value::{self, ColumnReadOptions, ConversionError, Value, ValueInterpretation};
@@ -288,13 +288,14 @@ impl<'b> ExtractedRow<'_, 'b> {
         match self.step.action {
             RowAction::Delete | RowAction::Clear => Action::Delete,
             RowAction::Truncate => Action::Truncate,
-            RowAction::Write | RowAction::Nothing => Action::Write,
+            // The last two never reach a consumer.
+            RowAction::Write | RowAction::Nothing | RowAction::ExpectNoRow => Action::Write,
         }
     }
 
     /// Returns whether this deletes the old key of an update. The next row then writes the new key.
     pub fn is_for_old_key(&self) -> bool {
-        self.step.is_for_old_key
+        self.step.kind == StepKind::OldKey
     }
 
     /// Returns whether a listed value is missing because Debezium has replaced it with its placeholder.

@@ -14,6 +14,7 @@ mod fixture;
 mod formats;
 mod laws;
 mod lock_order;
+mod lone_tombstones;
 mod migrations;
 mod natural_keys;
 mod neighbours;

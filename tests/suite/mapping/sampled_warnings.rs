@@ -95,37 +95,6 @@ async fn optional_mapping_reports_columns_that_no_record_has() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn flattened_delete_that_a_filter_may_hide_is_reported() {
-    const WARNING: &str = "no mapping takes a sampled delete event, in which the tested field value.a";
-    const FILTER: &str =
-        "{ table = 't', format = 'debezium', when = { 'value.a' = 5, 'value.__table' = 't' } }";
-    let skipping = format!("{FILTER}, {{ mode = 'skip' }}");
-    let insert = r#"{"id":1,"a":5,"__table":"t","__deleted":"false"}"#;
-
-    for (fields, is_reported) in [
-        (r#""a":null,"__table":"t""#, true),
-        (r#""a":0,"__table":"t""#, true),
-        (r#""__table":"t""#, true),
-        (r#""a":6,"__table":"t""#, false),
-        (r#""__table":"other""#, false),
-    ] {
-        let mut pipeline =
-            pipeline_with(&[insert, &format!(r#"{{"id":1,{fields},"__deleted":"true"}}"#)]).await;
-        assert_eq!(warns(&mut pipeline, &skipping, "check", WARNING).await, is_reported, "{fields}");
-    }
-
-    let mut pipeline = pipeline_with(&[insert, r#"{"id":1,"a":0,"__table":"t","__deleted":"true"}"#]).await;
-    let skipping_first = "{ mode = 'skip', when.'value.a' = 0 }, { table = 't', format = 'debezium' }";
-    assert!(warns(&mut pipeline, skipping_first, "check", WARNING).await);
-
-    let (_, text) = run(&mut pipeline, FILTER, "check").await;
-    assert!(text.contains("It is a delete") && !text.contains("\"skip\""), "{text}");
-
-    assert!(warns(&mut pipeline, &skipping, "run --until-end", WARNING).await);
-    assert_eq!(pipeline.schema.count("t").await, 1, "the delete may belong to another table");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn absence_that_every_record_meets_is_reported() {
     const WARNING: &str = "in every sampled record, so each of them meets exists";
     const VALUE: &str = r#"{"a":0,"b":7,"deleted":false,"rest":null}"#;

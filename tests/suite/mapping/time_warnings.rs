@@ -8,14 +8,12 @@ use crate::harness::{Mysql, TestDatabase, TestPipeline, on_all};
 on_all!(
     #[slow_on(mysql, sqlite)]
     instants_in_a_local_version_column_are_reported,
-    #[slow_on(postgres, sqlite)]
-    keys_that_lose_their_fraction_are_reported,
 );
 
 const BERLIN: &str = "table.zone = 'Europe/Berlin'\n";
 const SHIFTED: &str = "zone turns this instant into a local time";
 const REPEATED: &str = "newer compares instants as local times";
-const MERGED: &str = "different times get the same key";
+const MERGED: &str = "drop the digits after the sixth";
 
 /// Creates the table `t`, and a topic with these values.
 async fn pipeline<P: TestDatabase>(columns: &str, values: &[&str]) -> TestPipeline<P> {
@@ -101,26 +99,6 @@ async fn instants_in_a_local_version_column_are_reported<P: TestDatabase>() {
         assert_eq!(check_warns(&mut pipeline, &options, REPEATED).await, warns, "{zone} {column}");
     }
     assert!(run_warns(&pipeline, REPEATED).await);
-}
-
-async fn keys_that_lose_their_fraction_are_reported<P: TestDatabase>() {
-    let (local, _) = timestamp_types::<P>();
-    let values = [r#"{"at":"2026-11-30T10:00:00.12Z","n":1}"#, r#"{"at":"2026-11-30T10:00:00.7Z","n":1}"#];
-    let mut pipeline = pipeline::<P>(&format!("at {local}(0) PRIMARY KEY, n integer"), &values).await;
-    pipeline.schema.execute(&format!("CREATE TABLE wide (at {local}(6) PRIMARY KEY, n integer)")).await;
-    pipeline.schema.execute("CREATE TABLE days (at date PRIMARY KEY, n integer)").await;
-
-    for (options, warns) in [
-        ("table = 'wide'", false),
-        ("table = 'days', columns.at.as = 'date'", false),
-        ("table = 't', columns.n.add = true", false),
-        ("table = 't'", true),
-    ] {
-        let options =
-            format!("table = {{ mode = 'upsert', delete = 'none', key_from = 'value', {options} }}");
-        assert_eq!(check_warns(&mut pipeline, &options, MERGED).await, warns, "{options}");
-    }
-    assert!(run_warns(&pipeline, MERGED).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]

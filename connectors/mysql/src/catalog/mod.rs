@@ -11,6 +11,7 @@ mod attributes;
 mod behaviour;
 mod charset;
 pub(crate) mod declared;
+mod delete_action;
 mod kind;
 mod nontransactional;
 mod objects;
@@ -33,6 +34,7 @@ use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
 pub(crate) use charset::{Collation, trimmed};
+pub(crate) use delete_action::delete_action;
 #[cfg(feature = "testing")]
 pub(crate) use kind::{CatalogColumnType, NAMES};
 pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
@@ -256,6 +258,10 @@ impl plan::Table for Table {
         if is_parameter || is_instant { self.session_zone.as_ref() } else { None }
     }
 
+    fn unique_indexes(&self) -> Vec<Vec<String>> {
+        self.unique.iter().map(|index| index.columns.iter().flatten().cloned().collect()).collect()
+    }
+
     fn primary_key(&self) -> Vec<String> {
         self.unique
             .iter()
@@ -266,6 +272,12 @@ impl plan::Table for Table {
 
     fn knows_equal_keys(&self, column: usize) -> bool {
         !self.kind(column).is_some_and(ColumnType::has_inexact_equality)
+    }
+
+    fn merges_spellings(&self, column: usize) -> bool {
+        let Some(ColumnType::Text(text)) = self.kind(column) else { return false };
+        let ignores_spaces = !text.fixed && text.collation.as_ref().is_some_and(|collation| collation.pads);
+        ignores_spaces || !self.knows_equal_keys(column)
     }
 
     fn key_form(&self, column: usize, encoded: &[u8], out: &mut Vec<u8>) {

@@ -12,6 +12,7 @@ use oncesink_sql::internal::collected::merge_in_mysql;
 use oncesink_sql::internal::sink::StepRow;
 use oncesink_sql::plan::{AcceptedValueKind, Mode};
 
+use super::spelling;
 use super::sql_builder::{SqlBuilder, branch, is_text, name, not_older};
 use crate::catalog::{Table, UniqueIndex, unique};
 use crate::quote;
@@ -131,6 +132,7 @@ impl<'p> SqlBuilder<'p> {
         if table_changes.mode != Mode::Insert {
             let mut guards = Vec::from_iter(own_row_guard(table_changes));
             guards.extend(taken_id_guard(table_changes, &columns));
+            guards.extend(spelling::upsert_guard(table_changes));
             if let Some(ids) = ids.filter(|ids| ids.counts_conflicts) {
                 let id = name(&table_changes.table, ids.column);
                 guards.push(format!(

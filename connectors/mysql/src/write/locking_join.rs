@@ -51,7 +51,8 @@ impl<'t> JsonForm<'t> {
     }
 }
 
-fn field(nth: usize) -> String {
+/// Returns the name under which the joined keys have their `nth` column.
+pub(super) fn field(nth: usize) -> String {
     format!("oncesink_key_{nth}")
 }
 
@@ -69,18 +70,32 @@ impl<'p> SqlBuilder<'p> {
     /// Appends a query that locks the rows, and returns the position and the generated ID of each one that
     /// exists.
     pub(super) fn lock_in_order(&mut self, rows: &[StepRow<'p>], is_mariadb: bool) {
+        let table = &*self.table_changes.table;
+        let id = table.copyable_id.map_or_else(|| "NULL".to_owned(), |id| name(table, id));
+        self.select_locked(rows, is_mariadb, |is_joined| {
+            format!("{}, {id}", if is_joined { "oncesink_number - 1" } else { "0" })
+        });
+    }
+
+    /// Appends a query that locks the rows. `selected` returns its select list, given whether the keys are
+    /// joined. They are not if there is only one.
+    pub(super) fn select_locked(
+        &mut self,
+        rows: &[StepRow<'p>],
+        is_mariadb: bool,
+        selected: impl Fn(bool) -> String,
+    ) {
         let table_changes = self.table_changes;
         let table = &*table_changes.table;
-        let id = table.copyable_id.map_or_else(|| "NULL".to_owned(), |id| name(table, id));
 
         let forms = json_forms(table_changes).filter(|_| rows.len() > 1);
         let Some((forms, index)) = forms.zip(unique::of_key(table, &table_changes.key)) else {
-            write!(self, "SELECT 0, {id} FROM {}", table.sql());
+            write!(self, "SELECT {} FROM {}", selected(false), table.sql());
             self.filter(rows, None);
             return self.push(" FOR UPDATE");
         };
 
-        write!(self, "SELECT oncesink_number - 1, {id} FROM ");
+        write!(self, "SELECT {} FROM ", selected(true));
         self.json_table(rows, &forms);
 
         let index = quote::identifier(&index.name);

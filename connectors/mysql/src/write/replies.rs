@@ -6,7 +6,7 @@ use oncesink_sql::internal::sink::{MissingRow, Operation, blame_taken_id};
 use oncesink_sql::plan::{RecordPosition, Table as _};
 use sqlx::Row;
 
-use super::insert;
+use super::{insert, spelling};
 use crate::error_numbers::{ER_DATA_OUT_OF_RANGE, ER_DUP_ENTRY};
 use crate::sink::Step;
 use crate::store::script::Replies;
@@ -86,6 +86,7 @@ fn failed(step: &Step<'_>, error: sqlx::Error) -> Failure {
     let table = &step.table_changes.table;
     let message = error.as_database_error().map_or("", |error| error.message());
     let is_taken_id = message.contains(insert::TAKEN_ID_MARK);
+    let has_other_spelling = message.contains(spelling::MARK);
     let conflict =
         is_taken_id.then(String::new).or_else(|| insert::describe_conflict(step.table_changes, message));
 
@@ -97,6 +98,8 @@ fn failed(step: &Step<'_>, error: sqlx::Error) -> Failure {
         if is_taken_id {
             blame_taken_id(&mut failure);
         }
+    } else if has_other_spelling && failure.has_cause(FailureCause::ErrorNumber(ER_DATA_OUT_OF_RANGE)) {
+        failure = spelling::failure(step.table_changes);
     }
     if let Some(data) = &mut failure.data
         && step.operation != Operation::Custom

@@ -155,6 +155,10 @@ impl<'p> Script<'p> {
             return self.add_custom(step, statement);
         }
 
+        if matches!(operation, Operation::Delete | Operation::Update | Operation::UpdateOrInsert) {
+            self.compare_spellings(step)?;
+        }
+
         match operation {
             // A list of keys would be locked in the order of the index, which differs from ours for texts.
             Operation::Lock
@@ -186,6 +190,7 @@ impl<'p> Script<'p> {
     /// during the search for bad records. An upsert must be valid as a new row even if the row exists, so an
     /// UPDATE may still succeed.
     pub(super) fn add_fallback(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
+        self.compare_spellings(step)?;
         if step.needs_trial() {
             self.add(step, Command::new("SAVEPOINT oncesink_trial"), Check::Nothing);
             self.add_unchecked(step, &step.rows, 1, &SqlBuilder::trial)?;

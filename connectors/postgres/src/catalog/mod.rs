@@ -11,6 +11,7 @@
 mod behaviour;
 mod conflicts;
 pub(crate) mod declared;
+mod delete_action;
 mod fingerprint;
 mod identity;
 mod kind;
@@ -41,6 +42,7 @@ use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 use sqlx::postgres::types::Oid;
 
 pub(crate) use conflicts::{ConflictIndex, find_taken_ids};
+pub(crate) use delete_action::delete_action;
 pub(crate) use fingerprint::{FINGERPRINTS, TableFingerprint, fingerprints};
 pub(crate) use identity::check_replica_identity;
 #[cfg(feature = "testing")]
@@ -347,6 +349,10 @@ impl plan::Table for Table {
         let column_type = self.column_type(column)?;
         let is_array = column_type.element.is_some();
         if is_array { None } else { value::non_finite(column_type.kind, value) }
+    }
+
+    fn unique_indexes(&self) -> Vec<Vec<String>> {
+        self.unique.clone()
     }
 
     fn primary_key(&self) -> Vec<String> {

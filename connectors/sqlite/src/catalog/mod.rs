@@ -7,6 +7,7 @@
 mod behaviour;
 mod clauses;
 pub(crate) mod declared;
+mod delete_action;
 mod kind;
 mod objects;
 mod read;
@@ -22,6 +23,7 @@ use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
 #[cfg(feature = "testing")]
+pub(crate) use delete_action::delete_action;
 pub(crate) use kind::NAMES;
 pub(crate) use kind::{ColumnType, DecimalBounds};
 pub(crate) use objects::read_objects;
@@ -147,6 +149,10 @@ impl plan::Table for Table {
             detail.significant_digits = Some(f64::DIGITS.into());
         }
         detail
+    }
+
+    fn unique_indexes(&self) -> Vec<Vec<String>> {
+        self.unique.iter().map(|index| index.columns.clone()).collect()
     }
 
     fn primary_key(&self) -> Vec<String> {

@@ -91,6 +91,12 @@ pub struct Changes {
     pub(crate) is_statement: bool,
     /// Whether some record of the batch has several steps.
     pub(crate) has_multi_step_record: bool,
+    /// Whether the rows of `before` must not exist. Such changes have nothing else.
+    pub(crate) expects_no_rows: bool,
+    /// Whether some record of the batch has an [inferred](crate::route::step::StepKind) delete.
+    pub(crate) has_inferred_delete: bool,
+    /// See [`Changes::keeps_spellings_apart`].
+    pub(crate) keeps_spellings_apart: bool,
     /// A number that the changes of one stage share.
     pub(crate) stage: usize,
     /// Whether these changes are the first of their keys in the stage.
@@ -147,6 +153,9 @@ impl Changes {
             has_harmless_triggers: false,
             first_row_wins: false,
             is_statement: false,
+            expects_no_rows: false,
+            has_inferred_delete: false,
+            keeps_spellings_apart: false,
             stage: 0,
             is_first_pass: true,
             record: None,
@@ -233,6 +242,7 @@ impl Changes {
             all_rows: self.all_rows.extract_if(.., is_delete).collect(),
             write_order: self.write_order,
             stage: self.stage,
+            keeps_spellings_apart: self.keeps_spellings_apart,
             truncate: self.truncate.take(),
             before: std::mem::take(&mut self.before),
             merge: self.merge.clone(),
@@ -252,6 +262,12 @@ impl Changes {
     /// Returns how the rows and deletes are combined with existing rows.
     pub fn merge(&self) -> &MergeRules {
         &self.merge
+    }
+
+    /// Returns whether a change is bad if it meets a row whose key is equal only through its collation.
+    #[doc(hidden)]
+    pub fn keeps_spellings_apart(&self) -> bool {
+        self.keeps_spellings_apart
     }
 
     /// Returns whether every record of the batch has at most one row, and the rows of each group are in

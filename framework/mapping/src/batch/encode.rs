@@ -88,7 +88,23 @@ impl<T: Table> TopicMappings<T> {
             }));
         }
 
+        sections
+            .iter()
+            .filter_map(TableRoute::mapping)
+            .for_each(|mapping| self.note_shared_table(topic, mapping));
         self.by_topic.insert(topic.to_owned(), TopicRoutes::new(sections, targets));
+    }
+
+    /// Tells a new mapping and those of the other topics if they write the same table.
+    fn note_shared_table(&self, topic: &str, mapping: &Mapping<T>) {
+        for (other_topic, routes) in self.by_topic.iter().filter(|(name, _)| *name != topic) {
+            for other in
+                routes.mappings().filter(|other| Arc::ptr_eq(other.real_table(), mapping.real_table()))
+            {
+                other.surroundings.other_topic.get_or_init(|| topic.to_owned());
+                mapping.surroundings.other_topic.get_or_init(|| other_topic.clone());
+            }
+        }
     }
 
     /// Returns the mapping of a topic, or the first one if the topic has several.
@@ -143,11 +159,24 @@ impl<T: Table> TopicMappings<T> {
         same: &EqualKeys,
         staging: Staging,
     ) -> Result<EncodedBatch, SinkError> {
-        let mut stages = StageBuilder::new(self, batch, same, staging);
+        let new_builder = || StageBuilder::new(self, batch, same, staging);
+
+        let mut stages = self.encode_parts(batch, new_builder())?;
+        if stages.must_compare_nanoseconds() {
+            stages = self.encode_parts(batch, new_builder().comparing_nanoseconds())?;
+        }
+        stages.finish(batch)
+    }
+
+    fn encode_parts<'m>(
+        &'m self,
+        batch: &Batch,
+        mut stages: StageBuilder<'m, T>,
+    ) -> Result<StageBuilder<'m, T>, Failure> {
         for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
             stages.encode_part(self.topic(&part.topic_partition().topic)?, index, part);
         }
-        stages.finish(batch)
+        Ok(stages)
     }
 }
 

@@ -168,6 +168,16 @@ impl<T: Table> Mapping<T> {
         }
     }
 
+    /// Returns an empty group with the columns that a delete has.
+    pub(super) fn group_for_deletes(&self) -> RowGroup {
+        let mut columns: Vec<usize> = self.key.iter().copied().chain(self.merge.version).collect();
+        // Every group has its columns in table order, regardless of their order in the configuration.
+        columns.sort_unstable();
+
+        let capacity = 0;
+        RowGroup::new(columns, capacity)
+    }
+
     /// Returns whether the mapping writes by key.
     pub(crate) fn is_folded(&self) -> bool {
         self.fold_rule().is_some()
@@ -187,17 +197,17 @@ impl KeyFolder {
     /// Returns `None` if the mapping does not write by key.
     pub(crate) fn new<T: Table>(mapping: &Mapping<T>) -> Option<Self> {
         let rule = mapping.fold_rule()?;
-        let mut columns: Vec<usize> = mapping.key.iter().copied().chain(mapping.merge.version).collect();
-        // Every group has its columns in table order, regardless of their order in the configuration.
-        columns.sort_unstable();
-
-        let capacity = 0;
-        Some(Self { by_key: BytesMap::default(), deletes: RowGroup::new(columns, capacity), rule })
+        Some(Self { by_key: BytesMap::default(), deletes: mapping.group_for_deletes(), rule })
     }
 
     /// Returns whether this fold has a change for a key.
     pub(crate) fn has(&self, key: &[u8]) -> bool {
         self.by_key.has(key)
+    }
+
+    /// Returns the row that this fold writes for a key.
+    pub(crate) fn written_row(&self, key: &[u8]) -> Option<RowPosition> {
+        Some(self.by_key.get(key)?.write?.row)
     }
 
     /// Returns the columns for which a delete has cells.

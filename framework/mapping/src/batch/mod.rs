@@ -7,6 +7,7 @@ pub(crate) mod equal_keys;
 pub(crate) mod fold;
 pub(crate) mod merge;
 mod merged_fields;
+pub(crate) mod merged_keys;
 pub(crate) mod order;
 mod outside;
 pub(crate) mod rows;

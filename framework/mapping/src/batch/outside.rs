@@ -70,10 +70,12 @@ fn route<T: Table>(
     check_classes(&**table)?;
 
     // Text versions have an order of their own, which only the bundled connectors implement.
-    let mapping = Mapping::of(section, Arc::clone(table))?;
+    let mut mapping = Mapping::of(section, Arc::clone(table))?;
     let has_text_version =
         mapping.merge.version.is_some_and(|column| table.class(column) == Some(Class::Text));
     refuse_options(&[("newer with a text column", has_text_version)])?;
+
+    mapping.can_find_rows = false;
     Ok(TableRoute::Write(Box::new(mapping)))
 }
 

@@ -19,6 +19,7 @@
 //! Invariant: the tables end up as if the records were applied one by one.
 
 mod current;
+mod lookups;
 mod target;
 
 use oncesink_engine::{BadRecord, Batch, Counts, Part, Reason, Record, SinkError, Written};
@@ -28,13 +29,14 @@ use super::changes::{Changes, RecordPosition};
 use super::encode::{EncodedBatch, TopicMappings, append_key};
 use super::equal_keys::EqualKeys;
 use super::fold::{CountedRecord, FoldInput, FoldOutcome, MissingRowAction};
+use super::merged_keys::MergedKeys;
 use super::order::{ChangeSequence, OrderRules};
 use super::rows::{RowGroups, RowPosition};
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
 use crate::route::records::RecordReader;
-use crate::route::step::{RecordResult, RowAction, RowStep};
+use crate::route::step::{RecordResult, RowAction, RowStep, StepKind};
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
@@ -133,6 +135,11 @@ pub(crate) struct StageBuilder<'m, T> {
     has_multi_step_record: bool,
     /// Whether a record turned out to be bad after some of its steps had been added.
     has_partial_record: bool,
+    has_inferred_delete: bool,
+    /// Whether a time in some key has digits after the sixth.
+    has_nanoseconds: bool,
+    /// The keys that have times. They are collected only if `has_nanoseconds` is known to become true.
+    merged_keys: Option<MergedKeys<'m, T>>,
     bad: Vec<BadRecord>,
 }
 
@@ -156,8 +163,21 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             rows: vec![0; parts],
             has_multi_step_record: false,
             has_partial_record: false,
+            has_inferred_delete: false,
+            has_nanoseconds: false,
+            merged_keys: None,
             bad: Vec::new(),
         }
+    }
+
+    /// Returns a builder that also finds the keys which differ only in their nanoseconds.
+    pub(crate) fn comparing_nanoseconds(self) -> Self {
+        Self { merged_keys: Some(MergedKeys::new()), ..self }
+    }
+
+    /// Returns whether this builder has given up, because the batch needs [`Self::comparing_nanoseconds`].
+    pub(crate) fn must_compare_nanoseconds(&self) -> bool {
+        self.has_nanoseconds && self.merged_keys.is_none()
     }
 
     /// Encodes the records of one batch part. Each record is counted once, according to its first step.
@@ -180,20 +200,30 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         let mut reader = RecordReader::new(topic, &arena);
 
         while !arena.is_full() {
-            let Some(record) = records.next() else { return false };
+            let Some(record) = records.next().filter(|_| !self.must_compare_nanoseconds()) else {
+                return false;
+            };
             let from = RecordPosition { part: part_index, offset: record.offset() };
             let finished_before = self.finished.len();
 
             let mut steps = 0;
             let mut previous_value_index = None;
             let outcome = reader.read(&record, |step, row| {
+                // A lookup changes nothing, so its record counts as skipped.
+                if step.action == RowAction::ExpectNoRow {
+                    return self.add_step(topic, step, row, from);
+                }
+
                 let is_first_step = steps == 0;
                 self.count_step(part_index, step, is_first_step);
 
                 // A record can hold several values, such as the lines of a CSV text. `nth` numbers them.
                 let is_new_value = is_first_step || step.input.nth != previous_value_index;
                 previous_value_index = step.input.nth;
-                self.sequence.advance(is_new_value);
+                // The delete of a changed key must follow the earlier rows of its value, which may have that
+                // key.
+                self.sequence
+                    .advance(is_new_value || (step.kind == StepKind::OldKey && step.element.is_some()));
 
                 self.add_step(topic, step, row, from)?;
                 steps += 1;
@@ -236,7 +266,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         let action = step.action;
         if !is_first {
             self.has_multi_step_record = true;
-        } else if matches!(action, RowAction::Delete | RowAction::Truncate) && !step.is_for_old_key {
+        } else if matches!(action, RowAction::Delete | RowAction::Truncate) && step.kind != StepKind::OldKey {
             self.counts[part].deleted += 1;
         } else {
             self.counts[part].records += 1;
@@ -249,6 +279,9 @@ impl<'m, T: Table> StageBuilder<'m, T> {
 
     /// Returns the changes of all stages, or the bad records if there are any.
     pub(crate) fn finish(mut self, batch: &Batch) -> Result<EncodedBatch, SinkError> {
+        if self.bad.is_empty() {
+            self.bad.extend(self.merged_keys.take().into_iter().flat_map(MergedKeys::into_bad_records));
+        }
         if !self.bad.is_empty() {
             return Err(SinkError::Bad(self.bad));
         }
@@ -268,6 +301,9 @@ impl<'m, T: Table> StageBuilder<'m, T> {
                 changes.has_one_row_per_record = false;
             }
         }
+        if self.has_inferred_delete {
+            self.finished.iter_mut().for_each(|(_, changes)| changes.has_inferred_delete = true);
+        }
 
         Ok(EncodedBatch { targets: self.finished, written })
     }
@@ -285,6 +321,16 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         let sequence = self.sequence;
         let removes_rows = step.action != RowAction::Write && mapping.section.soft.is_none();
         let pending = PendingStep { step, row, topic, mapping, target, from, sequence, removes_rows };
+
+        self.has_inferred_delete |= step.is_inferred_delete();
+        if step.action == RowAction::ExpectNoRow {
+            return self.add_lookup(&pending);
+        }
+
+        self.has_nanoseconds |= row.has_nanoseconds;
+        if let Some(keys) = &mut self.merged_keys {
+            keys.add(topic, step, row);
+        }
 
         if self.current.must_end_before(&pending)? {
             self.end_stage();
@@ -313,17 +359,25 @@ impl<'m, T: Table> StageBuilder<'m, T> {
 
         // A mapping that does not write by key has no fold.
         let encoded = row.encode(step, &mut pass.groups)?;
-        let Some(fold) = &mut pass.fold else {
+        if pass.fold.is_none() {
             pass.append_write(encoded, from, sequence);
             return Ok(());
-        };
+        }
 
         let key = &mut self.key_buffer;
         copy_key(mapping, &pass.groups, encoded, key);
         self.equal_keys.replace(target, key);
 
         let input = pending.fold_input(key, &target_stage.rules, choice);
-        match fold.put(&input, encoded, missing_row_action(step, row), &pass.groups, &mut self.counts) {
+        let has_other_spelling = pass.has_other_spelling(key, |column| pass.groups.cell(encoded, column));
+        let outcome = match &mut pass.fold {
+            Some(fold) if !has_other_spelling => {
+                fold.put(&input, encoded, missing_row_action(step, row), &pass.groups, &mut self.counts)
+            }
+            _ => FoldOutcome::NeedsNextPass,
+        };
+
+        match outcome {
             FoldOutcome::Accepted => Ok(()),
             FoldOutcome::RowDeleted if !self.leaves_missing_rows_to_database => {
                 self.reject_update_of_deleted_row(pending)
@@ -351,7 +405,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         let PendingStep { step, row, target, from, .. } = *pending;
         let target_stage = self.current.open_pass(pending, choice.index);
         let pass = &mut target_stage.passes[choice.index];
-        let Some(fold) = &mut pass.fold else {
+        let Some(fold) = &pass.fold else {
             pass.note_source(from);
             return Ok(());
         };
@@ -362,7 +416,14 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         let cells = cells.collect::<Result<Vec<_>, _>>()?;
 
         let input = pending.fold_input(&key, &target_stage.rules, choice);
-        match fold.delete(&input, &cells, &mut self.counts) {
+        let cell = |column| cells[fold.delete_columns().binary_search(&column).ok()?].as_deref();
+        let has_other_spelling = pass.has_other_spelling(&key, cell);
+        let outcome = match &mut pass.fold {
+            Some(fold) if !has_other_spelling => fold.delete(&input, &cells, &mut self.counts),
+            _ => FoldOutcome::NeedsNextPass,
+        };
+
+        match outcome {
             FoldOutcome::Accepted => Ok(()),
             refusal => {
                 let next = choice.next(refusal);
@@ -411,6 +472,10 @@ pub(crate) fn missing_row_action<T: Table>(
         columns.all(|(index, column)| !column.required || row.carries(index))
     };
 
+    if step.kind == StepKind::HiddenDelete {
+        // The condition of the mapping may exclude the row.
+        return MissingRowAction::Skip;
+    }
     if step.action == RowAction::Delete {
         // A soft delete that arrives before its row inserts a row to hold its version, if it can.
         let can_insert = mapping.mode == Mode::Upsert && row.version.is_some() && has_required_columns();

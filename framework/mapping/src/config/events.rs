@@ -69,6 +69,10 @@ impl ChangeEventOptions {
         self.deletes == Some(DeleteEventAction::Write)
     }
 
+    pub(crate) fn skips_deletes(self) -> bool {
+        self.deletes == Some(DeleteEventAction::Skip)
+    }
+
     pub(crate) fn skips_tombstones(self) -> bool {
         self.deletes == Some(DeleteEventAction::ApplyOnly)
     }

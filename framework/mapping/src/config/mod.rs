@@ -165,6 +165,38 @@ impl ConfiguredTableMappings {
         }
         columns
     }
+
+    /// Returns another topic that the configuration names, and that is written to the table of a copy.
+    fn other_topic(&self, section: &TableMappingSection, topic: &str) -> Option<String> {
+        // A plain copy infers no delete, and the search would take long among many topics.
+        let is_plain = section.when.is_empty()
+            && section.newer.is_none()
+            && section.config.key_from.is_none()
+            && section.columns.is_empty()
+            && self.list_of(topic).len() == 1;
+        if !section.is_copy() || is_plain {
+            return None;
+        }
+
+        let table_of = |section: &TableMappingSection, topic: &str| {
+            let has_table = section.sql.is_none() && section.write_mode != WriteMode::Skip;
+            section.table_with(topic, self.topics.pattern_of(topic)).ok().filter(|_| has_table)
+        };
+        let table = table_of(section, topic)?;
+        let writes_table = |other: &&str| {
+            let mut tables = self.list_of(other).iter().filter_map(|section| table_of(section, other));
+            *other != topic && tables.any(|name| name == table)
+        };
+
+        let of_patterns =
+            self.tables.keys().map(String::as_str).filter(|name| self.topics.pattern_of(name).is_some());
+        let mut known = self.topics.names().iter().map(|name| &**name).chain(of_patterns);
+        known.find(writes_table).map(str::to_owned)
+    }
+
+    fn list_of(&self, topic: &str) -> &[TableMappingSection] {
+        &self.tables.get(topic).unwrap_or(&self.table).0
+    }
 }
 
 impl TableSinkConfig for ConfiguredTableMappings {
@@ -178,6 +210,7 @@ impl TableSinkConfig for ConfiguredTableMappings {
         };
         let complete = |section: &TableMappingSection| TableMappingSection {
             columns_of_others: self.columns_of_others(section, topic),
+            other_topic: self.other_topic(section, topic),
             ..self.with_pattern(section, topic)
         };
         (1..).map(name).zip(sections.iter().map(complete)).collect()

@@ -47,6 +47,8 @@ pub struct TableMappingSection {
     pub(crate) when: RecordFilter,
     /// The condition under which a record deletes its rows instead of writing them.
     pub(crate) delete_when: Option<RecordFilter>,
+    /// Whether `partitioned_by_table` is set.
+    pub(crate) is_partitioned_by_table: bool,
     /// The column that a soft delete sets.
     pub(crate) soft: Option<Located<String>>,
     pub(crate) truncate: Option<TruncateAction>,
@@ -63,6 +65,9 @@ pub struct TableMappingSection {
     /// The columns of the table that other mappings of the sink name, each with the option `names` there. It is
     /// filled only for `optional`, which leaves them alone.
     pub(crate) columns_of_others: Vec<(FieldNaming, String)>,
+    /// Another topic that the sink's configuration names and writes to the table. It is filled only for a
+    /// copy.
+    pub(crate) other_topic: Option<String>,
     pub(crate) convert_like: Option<JdbcSink>,
     /// Whether a null becomes the default that the record's schema gives its field.
     pub(crate) schema_defaults: bool,
@@ -182,8 +187,13 @@ impl TableMappingSection {
 
     /// Returns the name of the table for a topic.
     pub(crate) fn table(&self, topic: &str) -> Result<TableName, String> {
+        self.table_with(topic, self.pattern.as_ref())
+    }
+
+    /// Like [`Self::table`], for a topic that matches this pattern of the sink.
+    pub(super) fn table_with(&self, topic: &str, pattern: Option<&Pattern>) -> Result<TableName, String> {
         let renamed = &RegexRouter::rename(&self.routers, topic);
-        let topic = PlaceholderValues { original: topic, renamed, pattern: self.pattern.as_ref() };
+        let topic = PlaceholderValues { original: topic, renamed, pattern };
         topic.expand(self.config.table.as_deref().unwrap_or("${topic}"))
     }
 

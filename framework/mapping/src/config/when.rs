@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{Reason, Record};
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::condition::{AcceptedValue, Condition, FoundField};
 use super::field_path::FieldPath;
@@ -132,11 +132,32 @@ impl RecordFilter {
         })
     }
 
+    /// Returns false if the filter tests the operation of a change event, and no delete can match.
+    pub(crate) fn may_take_delete_events(&self) -> bool {
+        let delete = [
+            ("value.op", json!("d")),
+            ("value.__op", json!("d")),
+            ("value.__deleted", json!(["true", true])),
+        ];
+        let delete = BTreeMap::from(delete.map(|(path, values)| (path.to_owned(), values)));
+        !Self::try_from(delete).is_ok_and(|delete| self.excludes(&delete))
+    }
+
     /// Returns whether a record matches. For a tombstone, the conditions on the value are ignored.
     pub(crate) fn fits(&self, input: FilterInput<'_, '_>) -> Result<bool, RecordError> {
+        self.fits_without(input, |place| input.value.is_none() && is_in_value(place))
+    }
+
+    /// Returns whether a record matches if the conditions on some field paths are ignored.
+    #[inline]
+    pub(crate) fn fits_without(
+        &self,
+        input: FilterInput<'_, '_>,
+        is_ignored: impl Fn(&FieldPath) -> bool,
+    ) -> Result<bool, RecordError> {
         let mut not_a_number = None;
         for (place, condition) in &self.0 {
-            if input.value.is_none() && is_in_value(place) {
+            if is_ignored(place) {
                 continue;
             }
 

@@ -17,6 +17,7 @@ mod effects;
 mod handover;
 pub(crate) mod jdbc;
 pub(crate) mod leading_zeros;
+pub(crate) mod narrowing;
 pub(crate) mod options;
 mod parsed;
 mod round;

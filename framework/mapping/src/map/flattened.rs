@@ -26,13 +26,15 @@ impl<T: Table> Mapping<T> {
     /// Returns whether the row of a delete event is written instead of deleted. This is the case for a
     /// flattened event if the table has a column for its field `__deleted`.
     pub(crate) fn stores_delete_mark(&self, value: &Document<'_>, row: RowLocation<'_>) -> bool {
-        let has_column = || {
-            self.delete_marker_slot.is_some_and(|slot| self.has(&ColumnSource::Field(slot)))
-                || self.has(&ColumnSource::Value(vec![DELETED.to_owned()]))
-        };
-        self.section.soft.is_none()
-            && matches!(row, RowLocation::TopLevel)
-            && has_column()
+        matches!(row, RowLocation::TopLevel)
+            && self.has_column_for_delete_mark()
             && matches!(value.field(DELETED), Ok(Some(mark)) if mark.raw != "null")
+    }
+
+    /// Returns whether a column stores the field `__deleted` like any other field.
+    pub(crate) fn has_column_for_delete_mark(&self) -> bool {
+        self.section.soft.is_none()
+            && (self.delete_marker_slot.is_some_and(|slot| self.has(&ColumnSource::Field(slot)))
+                || self.has(&ColumnSource::Value(vec![DELETED.to_owned()])))
     }
 }

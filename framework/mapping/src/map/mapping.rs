@@ -15,6 +15,7 @@ use super::flatten::RowFlattener;
 use super::matcher::NameMatcher;
 use super::projection::{Coverage, Projection, UnmappedFields, paths};
 use super::source::ColumnSource;
+use super::surroundings::Surroundings;
 use crate::batch::merge::MergeRules;
 use crate::config::exclusions::Exclusions;
 use crate::config::table_config::{TableConfig, TombstoneAction, UnknownFields};
@@ -44,6 +45,10 @@ pub struct Mapping<T> {
     /// Whether a record overwrites what earlier ones have stored, so that a missed removal leaves outdated
     /// data.
     pub(crate) overwrites: bool,
+    /// Whether the connector can look a row up, or change it only if it exists, as the bundled SQL connectors
+    /// can.
+    pub(crate) can_find_rows: bool,
+    pub(crate) surroundings: Surroundings,
     pub(crate) section: TableMappingSection,
     pub(crate) merge: MergeRules,
     pub(crate) unknown: UnknownFieldPolicy,
@@ -76,6 +81,12 @@ pub struct Mapping<T> {
     pub(crate) placeholder_columns: Vec<(usize, bool)>,
     /// The 64-bit float columns that must not change a whole number.
     pub(super) doubles: Vec<usize>,
+    /// The key and version columns that could store a value less exactly than the record has it.
+    pub(super) exact_columns: Vec<usize>,
+    /// The sets of columns that identify a row and include one of `exact_columns` that holds times.
+    pub(crate) keys_with_times: Vec<Vec<usize>>,
+    /// The columns that have the option `labels`.
+    pub(super) labelled_columns: Vec<usize>,
     /// The parameters without a type that receive CSV values, and whose SQL computes with them.
     pub(super) untyped_operands: Vec<usize>,
     /// The columns whose values can contain excluded fields, each with the fields to cut out.
@@ -187,6 +198,12 @@ impl<T: Table> Mapping<T> {
                 .any(|source| mapping.is_in_before(source));
         mapping.flatten = RowFlattener::new(&mapping);
         mapping.merge = MergeRules::from_mapping(&mapping)?;
+        // An explicit `unknown_fields` still applies to the old values, of which only the keys are read.
+        if mapping.follows_changed_keys() && !mapping.checks_nested_fields {
+            mapping.outer_projection.add(&["old".to_owned()]);
+        }
+        mapping.choose_exact_columns();
+        mapping.choose_labelled_columns();
         mapping.choose_nullable_cells();
         mapping.identity = mapping.find_identity();
         mapping.check_session_zone()?;
@@ -222,6 +239,8 @@ impl<T: Table> Mapping<T> {
             key,
             infers_key: false,
             replaced_key: OnceLock::new(),
+            can_find_rows: table.dialect().is_some(),
+            surroundings: Surroundings::new(section.other_topic.clone()),
             unknown,
             tombstones: match config.delete {
                 None => TombstonePolicy::Bad,
@@ -242,6 +261,9 @@ impl<T: Table> Mapping<T> {
             placeholder_columns: Vec::new(),
             unclearable: Vec::new(),
             doubles: Vec::new(),
+            exact_columns: Vec::new(),
+            keys_with_times: Vec::new(),
+            labelled_columns: Vec::new(),
             untyped_operands: Vec::new(),
             cuts: Vec::new(),
             outer_projection: Projection::default(),
@@ -316,7 +338,8 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Returns whether the mapping deletes on a delete event and skips the tombstone after it. That is
-    /// necessary if the table, the key or the version comes from the value.
+    /// necessary if the table, the key or the version comes from the value. A
+    /// [lone tombstone](crate::route::tombstones) is the exception.
     pub(crate) fn ignores_tombstones(&self) -> bool {
         let version = self.merge.version.and_then(|column| self.sources[column].as_ref());
         self.section.is_debezium

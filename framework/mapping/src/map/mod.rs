@@ -21,6 +21,7 @@ pub(crate) mod row;
 pub(crate) mod row_fields;
 pub(crate) mod snapshot;
 pub(crate) mod source;
+mod surroundings;
 #[cfg(test)]
 mod tests;
 mod time_zone;

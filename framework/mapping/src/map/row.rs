@@ -19,8 +19,11 @@ mod check;
 mod complete;
 mod encode;
 mod find;
+mod labels;
+mod narrowing;
 pub(crate) mod nulls;
 mod numbers;
+mod old_key;
 mod omitted;
 mod read;
 mod soft_delete;
@@ -40,7 +43,7 @@ use crate::decode::arena::RecordArena;
 use crate::decode::error::RecordError;
 use crate::decode::object::{FieldValue, ObjectReader};
 use crate::decode::schema::Schema;
-use crate::route::step::{RecordResult, RowAction, RowStep};
+use crate::route::step::{RecordResult, RowAction, RowStep, StepKind};
 use crate::table::column::{AcceptedValueKind, Table};
 use crate::value::Value;
 
@@ -66,6 +69,8 @@ pub(crate) struct RowBuilder<'b> {
     pub(crate) accepts_unknown_fields: bool,
     /// Reads the rows that are nested in a value.
     nested_rows: ObjectReader<'b>,
+    /// The column types in the last event from Canal, and the columns whose labels they contradict.
+    moved_labels: (&'b str, Vec<usize>),
 
     // The rows of one value share these. They are renewed for its first row.
     cached_lookups: Vec<CachedLookup<'b>>,
@@ -79,6 +84,10 @@ pub(crate) struct RowBuilder<'b> {
     schema: Option<&'b Schema>,
 
     // The results of `fill_cells`. Later phases add and change cells.
+    /// The action for which the cells were filled.
+    action: RowAction,
+    /// Whether the cells from outside the row were filled anew, and not kept from the previous row.
+    has_new_outer_cells: bool,
     /// The converted value for each column, or `None` if the record has no value for it.
     pub(crate) cells: Vec<Option<Value<'b>>>,
     /// Whether Debezium has sent a placeholder instead of a large, unchanged value. Its column has no cell,
@@ -100,6 +109,10 @@ pub(crate) struct RowBuilder<'b> {
     pub(crate) version: Option<RowVersion>,
     /// Whether the row is a snapshot event that replaces the stored version, even if that is higher.
     pub(crate) clears_version: bool,
+
+    // The result of `note_narrowed_cells`.
+    /// Whether a time in a key has digits after the sixth.
+    pub(crate) has_nanoseconds: bool,
 }
 
 impl<'b> RowBuilder<'b> {
@@ -108,10 +121,13 @@ impl<'b> RowBuilder<'b> {
             arena,
             accepts_unknown_fields: false,
             nested_rows: ObjectReader::new(),
+            moved_labels: ("", Vec::new()),
             cached_lookups: Vec::new(),
             outer_unmapped: Vec::new(),
             fields: RowFields::new(mapping),
             schema: None,
+            action: RowAction::Nothing,
+            has_new_outer_cells: true,
             cells: vec![None; mapping.table.columns().len()],
             is_partial: false,
             unchanged_columns: Vec::new(),
@@ -119,6 +135,7 @@ impl<'b> RowBuilder<'b> {
             omitted_required: None,
             version: None,
             clears_version: false,
+            has_nanoseconds: false,
         }
     }
 
@@ -151,10 +168,14 @@ impl<'b> RowBuilder<'b> {
             self.note_own_delete_mark(step);
             self.complete_written_row(step).map_err(reject)?;
         }
+        if step.kind == StepKind::NewKey {
+            self.note_incomplete_row(step);
+        }
         if mapping.section.removes_null_characters {
             self.remove_null_characters(mapping);
         }
         self.note_doubtful_numbers(step);
+        self.note_moved_labels(step);
 
         // Check the result. All rows of a value have the same record key, so that is checked only once.
         if step.is_first_row() && mapping.reads_key {
@@ -162,9 +183,13 @@ impl<'b> RowBuilder<'b> {
         }
         // Both arms run `check`.
         match mapping.merge.version {
-            Some(column) => self.check_and_set_version(step, column),
-            None => self.check(step),
+            Some(column) => self.check_and_set_version(step, column)?,
+            None => self.check(step)?,
         }
+
+        // This comes last, because a version that is not written must not count.
+        self.note_narrowed_cells(step);
+        Ok(())
     }
 
     /// Returns the converted key of a step without checking its row, or `None` if it cannot be converted. Text
@@ -193,10 +218,12 @@ impl<'b> RowBuilder<'b> {
     fn fill_cells<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
         let mapping = step.mapping;
         let is_write = step.action == RowAction::Write;
-        let is_first_row = step.is_first_row();
         let context = self.conversion_context(step);
 
-        if is_first_row {
+        // A delete between the writes of one value needs other cells than they do.
+        self.has_new_outer_cells = step.is_first_row() || step.action != self.action;
+        self.action = step.action;
+        if self.has_new_outer_cells {
             self.cached_lookups.clear();
         }
         self.is_partial = false;
@@ -228,7 +255,7 @@ impl<'b> RowBuilder<'b> {
             }
 
             // An outer field, the key or a header is the same for all rows of a value.
-            let keeps_cell_of_first_row = !is_first_row && !source.is_in_row();
+            let keeps_cell_of_first_row = !self.has_new_outer_cells && !source.is_in_row();
             if keeps_cell_of_first_row {
                 continue;
             }
@@ -238,6 +265,10 @@ impl<'b> RowBuilder<'b> {
             } else {
                 None
             };
+        }
+
+        if step.kind == StepKind::OldKey && !mapping.section.is_debezium {
+            self.take_old_key_from_row(step);
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use super::row::RowBuilder;
 use super::source::ColumnSource;
 use crate::decode::document::RowLocation;
 use crate::decode::json;
-use crate::route::step::{RowAction, RowStep};
+use crate::route::step::{RowAction, RowStep, StepKind};
 use crate::table::column::Table;
 
 /// What Debezium puts into `before` for a NOT NULL column whose old value is not in the source's log.
@@ -67,7 +67,7 @@ impl<T: Table> RowStep<'_, '_, T> {
         }
 
         let location = Some(RowLocation::Nested(before));
-        let delete = Self { action: RowAction::Delete, location, is_for_old_key: true, ..*self };
+        let delete = Self { action: RowAction::Delete, location, kind: StepKind::OldKey, ..*self };
         (!delete.has_same_key_as(self)).then_some(delete)
     }
 

@@ -28,14 +28,14 @@ impl<T: Table> Mapping<T> {
 
             let Some(entry) = self.section.columns.get(name) else { continue };
             let options = &entry.value;
-            if options.round == Some(true) && !converter.can_round() {
+            if options.round == Some(true) && !converter.can_round() && !converter.has_seconds() {
                 return Err(entry.mistake(&format!(
-                    "columns.{name}: round needs a numeric column, but {}.{name} is {}; remove this option",
+                    "columns.{name}: round needs a numeric, time or timestamp column, but {}.{name} is {}; remove this option",
                     self.table.display(),
                     column.type_name
                 )));
             }
-            converter.rounds = options.round.unwrap_or(converter.rounds);
+            converter.rounds = options.round.unwrap_or(converter.rounds) && converter.can_round();
 
             // The connector sends the fields of its timestamp.fields.list in its zone too.
             if converter.form.unit().is_some() && converter.connector_zone.is_some() {

@@ -1,16 +1,17 @@
 //! Describes the changes that a record makes. Each value is shown as its column would interpret it, so a
 //! wrong unit or time zone is visible but a different spelling is not.
 
-use oncesink_engine::{Record, SinkError};
+use oncesink_engine::{BadRecord, Record, SinkError};
 
 use crate::batch::encode::TopicMappings;
+use crate::batch::merged_keys::MergedKeys;
 use crate::convert::ColumnConverter;
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
 use crate::route::records::RecordReader;
-use crate::route::step::RowAction;
+use crate::route::step::{RowAction, StepKind};
 use crate::table::column::{AcceptedValueKind, Table};
 use crate::table::mode::Mode;
 use crate::value::{self, ColumnReadOptions, Value, ValueInterpretation, iso};
@@ -20,7 +21,7 @@ use crate::value::{self, ColumnReadOptions, Value, ValueInterpretation, iso};
 pub struct RowEffect {
     /// The name of the table, or `sql` for a custom statement.
     pub table: String,
-    /// The action: the name of a write mode, `delete`, `soft-delete`, `truncate` or `run`.
+    /// The action: the name of a write mode, `delete`, `soft-delete`, `truncate`, `expect-no-row` or `run`.
     pub verb: &'static str,
     /// The columns that are set, with their values as JSON.
     pub cells: Vec<(String, String)>,
@@ -29,7 +30,23 @@ pub struct RowEffect {
 }
 
 impl<T: Table> TopicMappings<T> {
-    pub(super) fn effects(&self, record: &Record<'_>) -> Result<Vec<RowEffect>, SinkError> {
+    /// Returns the changes of each record of a topic, as if the records were one batch.
+    pub(super) fn effects(
+        &self,
+        topic: &str,
+        records: &[Record<'_>],
+    ) -> Vec<Result<Vec<RowEffect>, SinkError>> {
+        let merged = self.topic(topic).map(|topic| MergedKeys::among(topic, records)).unwrap_or_default();
+        let effects = |record: &Record<'_>| {
+            let effects = self.effects_of(record)?;
+            let is_record =
+                |bad: &&BadRecord| bad.place == *record.topic_partition() && bad.offset == record.offset();
+            merged.iter().find(is_record).map_or(Ok(effects), |bad| Err(bad.clone().into()))
+        };
+        records.iter().map(effects).collect()
+    }
+
+    fn effects_of(&self, record: &Record<'_>) -> Result<Vec<RowEffect>, SinkError> {
         let mut effects = Vec::new();
         let arena = RecordArena::default();
         let outcome = RecordReader::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
@@ -37,6 +54,7 @@ impl<T: Table> TopicMappings<T> {
             let mut effect = RowEffect {
                 table: name(mapping, record),
                 verb: match (step.action, row.omitted_required) {
+                    (RowAction::Write, _) if step.kind == StepKind::HiddenDelete => Mode::Update.name(),
                     (RowAction::Write, Some(_)) => Mode::Update.name(),
                     (action, _) => action_name(mapping, action),
                 },
@@ -73,6 +91,7 @@ fn action_name<T: Table>(mapping: &Mapping<T>, action: RowAction) -> &'static st
     match action {
         _ if mapping.is_statement() => "run",
         RowAction::Write => mapping.mode.name(),
+        RowAction::ExpectNoRow => "expect-no-row",
         _ if mapping.section.soft.is_some() => "soft-delete",
         RowAction::Truncate => "truncate",
         _ => "delete",

@@ -110,7 +110,7 @@ impl<T: Table> OfflineConnector for TableFactory<T> {
 
         Ok(DryRun {
             warnings,
-            effects: records.iter().map(|record| mappings.effects(record)).collect(),
+            effects: mappings.effects(topic, records),
             account: mappings.account(topic, records).unwrap_or_default(),
             unknown,
         })

@@ -82,7 +82,7 @@ struct MappingSample<'r> {
     misread_values: MisreadDetector,
     /// Finds columns that would store a stand-in for a value, such as the number of an enum label.
     notations: NotationDetector,
-    /// Finds changes from Maxwell or Canal that the table would miss.
+    /// Finds out whether the events from Maxwell or Canal are in several partitions.
     binlog_changes: SampledChanges,
     /// Whether an event does not say if it is part of a snapshot, although the option `newer` must know that.
     hides_snapshots: bool,
@@ -158,7 +158,7 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
 /// - The option `newer` uses a log position, but the events do not say whether they are from a snapshot.
 /// - Neither the source nor the target applies a cascading foreign key.
 /// - An entry of `exclude` is misspelled.
-/// - A time is shifted or merged with another, or a label has moved.
+/// - A time is shifted.
 fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
     ambiguous::columns(mapping).next().is_some()
         || mapping.has_source_version()
@@ -345,7 +345,7 @@ impl<'r> MappingSample<'r> {
         let mut warnings = Vec::new();
         warnings.extend(self.misread_values.warnings(mapping));
         warnings.extend(self.notations.warnings(mapping));
-        warnings.extend(self.binlog_changes.warnings(topic, mapping));
+        warnings.extend(self.binlog_changes.warning(topic, mapping));
         if self.hides_snapshots {
             warnings.push(mapping.hidden_snapshot_warning());
         }

@@ -5,23 +5,17 @@ use oncesink_engine::internal::path::Path;
 
 use crate::config::{FieldPath, FilterInput, RecordFilter};
 use crate::decode::arena::RecordArena;
-use crate::decode::debezium::ChangeEvent;
-use crate::decode::document::RowLocation;
-use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::map::messages::NamedWarning;
-use crate::map::unkeyed::PLACEHOLDERS;
 use crate::route::router::RecordRouter;
-use crate::route::step::RoutedValue;
 use crate::route::topic::{TableRoute, TopicRoutes};
 use crate::table::column::Table;
 
 /// The number of records from which a test counts as always met.
 const RECORDS_MIN: usize = 20;
 
-/// Returns whether a topic has a condition that can cause one of these warnings.
+/// Returns whether a topic has a condition that can cause such a warning.
 pub(super) fn needs_sample<T: Table>(topic: &TopicRoutes<T>) -> bool {
-    let filters_deletes = topic.sections.iter().any(|section| section.when().reads_value());
-    !existence_tests(topic).is_empty() || (filters_deletes && topic.mappings().any(applies_delete_events))
+    !existence_tests(topic).is_empty()
 }
 
 pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<NamedWarning> {
@@ -33,21 +27,19 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
     let mut router = RecordRouter::new(topic, &arena);
     let mut always_met = existence_tests(topic);
     let mut has_value = false;
-    let mut hidden = None;
     for record in records {
         // Errors are ignored here, because a bad record is reported when it is written.
         let _ = router.route_values(record, &mut |input| {
             if input.value.is_some() {
                 has_value = true;
                 always_met.retain(|test| test.is_met_without_data(input.tested));
-                hidden = hidden.take().or_else(|| hidden_delete(topic, input));
             }
             Ok(())
         });
     }
 
     let is_proven = has_value && records.len() >= RECORDS_MIN;
-    always_met.iter().filter(|_| is_proven).map(ExistenceTest::warning).chain(hidden).collect()
+    always_met.iter().filter(|_| is_proven).map(ExistenceTest::warning).collect()
 }
 
 /// One `exists = false` of `delete_when` or of a skip mapping.
@@ -91,43 +83,4 @@ impl ExistenceTest<'_> {
         );
         NamedWarning { name: format!("{option} {path}"), text }
     }
-}
-
-fn applies_delete_events<T>(mapping: &Mapping<T>) -> bool {
-    mapping.section.is_debezium && mapping.tombstones == TombstonePolicy::Delete
-}
-
-/// Returns the warning for a flattened delete that a mapping may miss only because the event lacks old values.
-fn hidden_delete<T: Table>(topic: &TopicRoutes<T>, input: &RoutedValue<'_, '_, T>) -> Option<NamedWarning> {
-    let event = ChangeEvent::read(input.value?, input.key.as_ref().ok());
-    if input.mappings().next().is_some()
-        || !matches!(event, Ok(ChangeEvent::Delete(Some(RowLocation::TopLevel))))
-    {
-        return None;
-    }
-
-    let is_unknown =
-        |path: &FieldPath| matches!(path, FieldPath::Record(Path::Value(_))) && is_blank(input.tested, path);
-    let mut mappings = topic.mappings().filter(|mapping| applies_delete_events(mapping));
-    let mapping = mappings
-        .find(|one| one.section.when.only(|path| !is_unknown(path)).fits(input.tested) == Ok(true))?;
-
-    // The condition is that of the mapping, or that of a skip before it.
-    let skips = input.skip().into_iter().flat_map(RecordFilter::field_paths);
-    let path = mapping.section.when.field_paths().chain(skips).find(|path| is_unknown(path))?;
-
-    let table = mapping.table.display();
-    let text = format!(
-        "{table}: no mapping takes a sampled delete event, in which the tested field {path} is missing, null, 0 \
-         or empty. If this table has the deleted row, the row stays. See \"Filtering change events\" in \
-         docs/guides/debezium.md"
-    );
-    Some(NamedWarning { name: format!("filtered deletes of {table}"), text })
-}
-
-/// Returns whether a field is missing or null, or has the default value of its type.
-fn is_blank(input: FilterInput<'_, '_>, path: &FieldPath) -> bool {
-    input
-        .written_at(path)
-        .is_none_or(|text| PLACEHOLDERS.contains(&&*text) || ["", "[]", "{}"].contains(&&*text))
 }

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use oncesink_engine::Record;
 
 use super::declared_units::{self, UnitVotes};
-use super::merged_keys::{self, SampledKeys};
-use super::{labels, zones};
+use super::zones;
+use crate::batch::merged_keys::MergedKeys;
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
 use crate::map::messages::NamedWarning;
@@ -16,32 +16,29 @@ use crate::route::records::RecordReader;
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
-/// Returns whether the first records of a mapping should be sampled when its sink starts. A key with
-/// microseconds is too common for that, and is left to the samples of the running sink.
+/// Returns whether the first records of a mapping should be sampled when its sink starts.
 pub(super) fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
-    labels::columns(mapping).next().is_some()
-        || declared_units::columns(mapping).next().is_some()
-        || zones::columns(mapping).next().is_some()
-        || merged_keys::columns(mapping).any(|column| mapping.converters[column].detail.digits < 6)
+    declared_units::columns(mapping).next().is_some() || zones::columns(mapping).next().is_some()
 }
 
 /// Returns a named warning for each finding about a column.
 pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<NamedWarning> {
-    let can_be_affected = |mapping| needs_sample(mapping) || merged_keys::columns(mapping).next().is_some();
-    if !topic.mappings().any(can_be_affected) {
-        return Vec::new();
+    // A preview maps one record at a time, and so cannot show these bad records.
+    let merged = MergedKeys::among(topic, records).into_iter().next();
+    let merged = merged.map(|bad| NamedWarning { name: bad.message.clone(), text: bad.message });
+    if !topic.mappings().any(needs_sample) {
+        return Vec::from_iter(merged);
     }
 
     let arena = RecordArena::default();
     let mut reader = RecordReader::new(topic, &arena);
-    let mut keys = SampledKeys::default();
     let mut units = UnitVotes::default();
     let mut findings = BTreeSet::new();
 
     for record in records {
         // Errors are ignored here, because a bad record is reported when it is written.
         let _ = reader.read(record, |step, row| {
-            let found = zones::findings(step, row).chain(labels::findings(step)).chain(keys.add(step, row));
+            let found = zones::findings(step, row);
             findings.extend(found.map(|(column, text)| (step.section, column, text)));
 
             units.add(step, &arena);
@@ -55,5 +52,5 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
         Some(NamedWarning { name: text.clone(), text })
     };
     let findings = findings.into_iter().map(|(section, column, text)| (section, column, text.to_owned()));
-    findings.chain(units.findings()).filter_map(warning).collect()
+    findings.chain(units.findings()).filter_map(warning).chain(merged).collect()
 }

@@ -10,8 +10,6 @@ mod envelopes;
 mod evident;
 mod excluded;
 mod incomplete;
-mod labels;
-mod merged_keys;
 mod notations;
 mod path_root;
 pub(crate) mod rows;

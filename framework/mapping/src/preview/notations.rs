@@ -71,7 +71,7 @@ impl NotationDetector {
                     from_maxwell(converter, node.raw, mapping.key.contains(&column))
                 }
                 Some(BinlogReader::Canal) => {
-                    source_type(step, column).and_then(|name| from_canal(converter, &name))
+                    step.source_type(column).and_then(|name| from_canal(converter, &name))
                 }
                 None => None,
             };
@@ -121,15 +121,6 @@ fn from_maxwell(converter: &ColumnConverter, raw: &str, is_key: bool) -> Option<
         Class::Set | Class::Json => None,
         _ => (raw == "[\"\"]" && converter.conversion.is_none()).then(|| EMPTY_SET.to_owned()),
     }
-}
-
-/// Returns the MySQL type that an event from Canal gives for the field of a column, in lower case.
-pub(super) fn source_type<T: Table>(step: &RowStep<'_, '_, T>, column: usize) -> Option<String> {
-    let Some(ColumnSource::Field(slot)) = &step.mapping.sources[column] else { return None };
-    let types = json::fields(step.input.value?.field("mysqlType").ok()??.raw).ok()?;
-
-    let (_, name) = types.iter().find(|(field, _)| step.mapping.slot_for(field) == Some(*slot))?;
-    Some(value::text(name).ok()?.to_ascii_lowercase())
 }
 
 fn from_canal(converter: &ColumnConverter, source_type: &str) -> Option<String> {

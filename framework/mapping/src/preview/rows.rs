@@ -38,6 +38,10 @@ impl<T: Table> TopicMappings<T> {
         let mut previews = Vec::new();
         let arena = RecordArena::default();
         let outcome = RecordReader::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
+            if step.action == RowAction::ExpectNoRow {
+                return Ok(());
+            }
+
             let mut cells = Vec::new();
             for (index, column) in step.mapping.table.columns().iter().enumerate() {
                 row.encoded(step, index)?;
@@ -61,6 +65,10 @@ impl<T: Table> TopicMappings<T> {
         let mut sums = Vec::new();
         let arena = RecordArena::default();
         let outcome = RecordReader::new(topic, &arena).read(record, |step, row| {
+            if step.action == RowAction::ExpectNoRow {
+                return Ok(());
+            }
+
             let added = step.mapping.merge.sums.iter().filter(|index| row.carries(**index));
             sums.push(added.map(|index| step.mapping.table.columns()[*index].name.clone()).collect());
             Ok(())

@@ -9,8 +9,9 @@ use crate::table::object::TableObject;
 use crate::value::wall_time::ParsedTimestamp;
 use crate::value::{self, ColumnReadOptions, Zone};
 
-const VERSION: &str = "newer compares instants as local times of zone, so it can ignore a newer record in the \
-    hour that repeats when the clocks go back. See \"Instants as local times\" in docs/guides/time-zones.md";
+const VERSION: &str = "newer compares instants as local times of zone, so a record in the hour that repeats \
+    when the clocks go back is bad, or can be ignored if the column has round = true. See \"Instants as \
+    local times\" in docs/guides/time-zones.md";
 const STATEMENT: &str = "zone turns this instant into a local time, but the sink's sessions use UTC. That is \
     right for a DATETIME, and shifts a TIMESTAMP unless the statement converts it. See \"Instants as local \
     times\" in docs/guides/time-zones.md";

@@ -53,7 +53,6 @@ impl<T: Table> TopicMappings<T> {
         let mut messages = Vec::new();
         messages.extend(mapping.time_zone_warning());
         messages.extend(mapping.option_warnings());
-        messages.extend(self.describe_deleted_children(mapping));
 
         messages.into_iter().map(|message| warning_for(mapping, message)).collect()
     }

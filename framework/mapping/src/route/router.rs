@@ -13,11 +13,12 @@ use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::doubt::Doubt;
 use super::envelopes::EnvelopeChoice;
-use super::step::{RecordResult, RoutedValue, RowAction, RowStep};
+use super::step::{Inference, RecordResult, RoutedValue, RowAction, RowStep};
 use super::topic::{TableRoute, TopicRoutes};
 use crate::config::{CsvFields, FilterInput};
 use crate::decode::arena::RecordArena;
 use crate::decode::csv::HeaderNames;
+use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, DocumentDecoder, JsonNode};
 use crate::decode::error::RecordError;
 use crate::decode::json;
@@ -29,6 +30,7 @@ use crate::table::column::Table;
 /// Decodes the records of one topic, and splits each into steps for the table mappings that take it.
 pub(crate) struct RecordRouter<'t, 'b, T> {
     topic: &'t TopicRoutes<T>,
+    arena: &'b RecordArena,
     /// Decodes the values whose format can be detected from the record.
     value_decoder: DocumentDecoder<'b>,
     /// Chooses for each value whether its envelope is unwrapped. It is `None` if no choice is needed.
@@ -52,6 +54,12 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
     header_names: Option<HeaderNames<'t>>,
     /// Whether a value can delete the rows of any mapping.
     has_delete_conditions: bool,
+    /// Whether a delete or a truncate of Debezium can [miss](super::missed) a mapping.
+    filters_change_events: bool,
+    /// Whether a skip without a condition can take a `TRUNCATE` from Canal.
+    may_skip_truncates: bool,
+    /// Whether a lone tombstone is never bad, as if the partition were read from its beginning.
+    accepts_lone_tombstones: bool,
     /// The indices of the mappings that take the current value, in the order of their steps.
     matched: Vec<usize>,
     doubt: Doubt,
@@ -69,6 +77,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
 
         Self {
             topic,
+            arena,
             value_decoder: DocumentDecoder::new(topic.unwraps_values(), arena),
             envelope_choice: topic.envelope_choice(),
             configured_text_decoder: topic.configured_text_decoder(),
@@ -84,9 +93,21 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             csv: topic.csv_fields(arena).map(Rc::new),
             header_names: topic.csv_format().and_then(HeaderNames::new),
             has_delete_conditions: topic.mappings().any(|mapping| mapping.section.deletes_by_value()),
+            filters_change_events: topic.filters_change_events(),
+            may_skip_truncates: topic.skips_the_rest()
+                && topic
+                    .mappings()
+                    .any(|mapping| !mapping.section.is_debezium && mapping.section.when.reads_value()),
+            accepts_lone_tombstones: false,
             matched: Vec::new(),
             doubt: Doubt::default(),
         }
+    }
+
+    /// Returns a router for records that the sink has written. If one of them is a lone tombstone that cannot
+    /// delete, it has changed nothing.
+    pub(crate) fn for_written_records(topic: &'t TopicRoutes<T>, arena: &'b RecordArena) -> Self {
+        Self { accepts_lone_tombstones: true, ..Self::new(topic, arena) }
     }
 
     /// Calls `on_step` with the steps of a record in their order. Stops at the first error.
@@ -171,6 +192,8 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             nth: None,
             tested,
             doubt: &self.doubt,
+            arena: self.arena,
+            inference: Inference::None,
         };
 
         for (section, route) in topic.sections.iter().enumerate() {
@@ -281,12 +304,20 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             }
         }
 
-        let mut delete_count = 0;
+        let (mut delete_count, mut inference, mut missed_by_truncate) = (0, Inference::None, Vec::new());
         if value.is_none() {
             // Parent tables are configured first, but child rows must be deleted before their parents.
             self.matched.reverse();
+            if self.is_lone_tombstone(record, key) {
+                let may_be_bad = !self.accepts_lone_tombstones && !record.is_read_from_beginning();
+                inference = Inference::LoneTombstone { may_be_bad };
+            }
         } else if self.has_delete_conditions {
             delete_count = self.put_deletes_first(input).map_err(reject)?;
+        }
+        if value.is_some() && self.filters_change_events {
+            missed_by_truncate = topic.takers_of_missed_truncate(input, &self.matched);
+            inference = self.match_hidden_delete(input);
         }
 
         let routed = RoutedValue {
@@ -299,9 +330,53 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             nth,
             tested: input,
             doubt: &self.doubt,
+            arena: self.arena,
+            inference,
         };
         routed.note_doubtful_removals();
+        if self.may_skip_truncates && self.matched == [topic.sections.len() - 1] {
+            routed.note_skipped_truncate();
+        }
+
+        if !missed_by_truncate.is_empty() {
+            routed.reject_missed_truncate(&missed_by_truncate)?;
+            if self.matched.is_empty() {
+                return Ok(());
+            }
+        }
         on_value(&routed)
+    }
+
+    /// Returns whether a tombstone is [lone](super::tombstones), and some mapping must know that.
+    #[inline]
+    fn is_lone_tombstone(&mut self, record: &Record<'b>, key: &Result<RecordKey<'b>, RecordError>) -> bool {
+        let is_null_key =
+            matches!(key, Ok(RecordKey::None | RecordKey::Scalar(JsonNode { raw: "null", .. })));
+        if self.topic.lone_tombstone_takers.is_empty() || is_null_key || !record.follows_gap() {
+            return false;
+        }
+        let Some(previous) = record.same_key_before_gap() else { return true };
+
+        // A doubt about the previous record must not be taken for one about the tombstone.
+        let doubt = std::mem::take(&mut self.doubt);
+        let value = self.decode_value(&previous).and_then(Result::ok);
+        self.doubt = doubt;
+
+        !value.is_some_and(|value| matches!(ChangeEvent::read(&value, None), Ok(ChangeEvent::Delete(_))))
+    }
+
+    /// Gives a hidden delete that no mapping takes to those that it has missed.
+    fn match_hidden_delete(&mut self, input: FilterInput<'_, 'b>) -> Inference {
+        if self.matched.iter().any(|index| self.topic.sections[*index].mapping().is_some()) {
+            return Inference::None;
+        }
+
+        let takers = self.topic.takers_of_hidden_delete(input);
+        if takers.is_empty() {
+            return Inference::None;
+        }
+        self.matched = takers;
+        Inference::HiddenDelete
     }
 
     /// Fills `matched` with the mappings that take a value, up to and including the first one that skips it.

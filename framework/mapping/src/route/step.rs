@@ -5,15 +5,16 @@ use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::doubt::Doubt;
+use super::tombstones::deletes_by_tombstone;
 use super::topic::{TableRoute, TopicRoutes};
 use crate::config::{FieldPath, FilterInput, NullRowsAction, RecordFilter, TruncateAction};
+use crate::decode::arena::RecordArena;
 use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, JsonNode, RowLocation};
 use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::schema::Schema;
-use crate::dialect::types::{ColumnType, KEY_LENGTH};
 use crate::map::excluded::Cutter;
 use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
 use crate::map::projection::{self, Projection};
@@ -34,6 +35,34 @@ pub(crate) enum RowAction {
     Truncate,
     /// The value has no rows at the path that `rows` names.
     Nothing,
+    /// Changes nothing, but makes the record bad if the row with its key exists.
+    ExpectNoRow,
+}
+
+/// Why a step is taken. A delete is *inferred* if its record does not plainly ask the mapping for it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StepKind {
+    Plain,
+    /// Deletes the old row of an update that changes a key. The next step writes the new row.
+    OldKey,
+    /// Writes that new row, if the update is [from Maxwell or Canal](super::changed_keys).
+    NewKey,
+    /// Stands in for a delete event that [was compacted away](super::tombstones).
+    LoneTombstone,
+    /// Applies a delete that [lacks the values](super::missed) which the mapping's condition tests.
+    HiddenDelete,
+}
+
+/// What the router has concluded about a record that does not plainly delete.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Inference {
+    None,
+    /// `may_be_bad` is false if the tombstone is skipped wherever it cannot delete.
+    LoneTombstone {
+        may_be_bad: bool,
+    },
+    /// The matched mappings take the value only as a hidden delete.
+    HiddenDelete,
 }
 
 /// A record's value, or one of several objects in it, together with the table mappings that take it.
@@ -52,6 +81,8 @@ pub(crate) struct RoutedValue<'i, 'b, T> {
     /// The same parts of the record, as a condition reads them.
     pub(crate) tested: FilterInput<'i, 'b>,
     pub(crate) doubt: &'i Doubt,
+    pub(super) arena: &'b RecordArena,
+    pub(super) inference: Inference,
 }
 
 /// One action of one table mapping for a value, such as writing a row.
@@ -65,8 +96,7 @@ pub(crate) struct RowStep<'s, 'b, T> {
     pub(crate) location: Option<RowLocation<'b>>,
     /// The position of the row in the array that `rows` names.
     pub(crate) element: Option<usize>,
-    /// Whether this deletes the old row of an update that changes a key. The next step writes the new row.
-    pub(crate) is_for_old_key: bool,
+    pub(crate) kind: StepKind,
 }
 
 /// An action, with the row that it applies to.
@@ -105,14 +135,21 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                 (None, _) => {
                     if deletes_by_tombstone(mapping).map_err(reject)? {
                         step((RowAction::Delete, None), None)?;
+                    } else if let Some(step) = self.step_of_lone_tombstone(section, mapping) {
+                        on_step(&step)?;
                     }
                 }
                 (Some(event), _) if mapping.section.is_debezium => {
                     let Some(action) = self.action_of_event(mapping, event).map_err(reject)? else {
                         continue;
                     };
-                    // The delete comes first, because the database may consider the two keys equal.
                     let step = self.step(section, mapping, action, None);
+                    if self.inference == Inference::HiddenDelete {
+                        step.into_hidden_delete().map_or(Ok(()), |step| on_step(&step))?;
+                        continue;
+                    }
+
+                    // The delete comes first, because the database may consider the two keys equal.
                     if let Some(delete) = step.delete_of_old_key() {
                         on_step(&delete)?;
                     }
@@ -122,7 +159,19 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                     self.for_each_delete(mapping, value, &mut step)?
                 }
                 (Some(_), None) => step((RowAction::Write, Some(RowLocation::TopLevel)), None)?,
-                (Some(value), Some(path)) => self.for_each_nested_row(mapping, value, path, &mut step)?,
+                (Some(value), Some(path)) => {
+                    let old_rows = self.old_rows_with_keys(mapping, value);
+                    self.for_each_nested_row(mapping, value, path, &mut |action, element| {
+                        let step = self.step(section, mapping, action, element);
+                        match step.delete_of_changed_key(&old_rows) {
+                            Some(delete) => {
+                                on_step(&delete)?;
+                                on_step(&RowStep { kind: StepKind::NewKey, ..step })
+                            }
+                            None => on_step(&step),
+                        }
+                    })?
+                }
             }
         }
         Ok(())
@@ -136,11 +185,11 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         (action, location): ActionWithRow<'b>,
         element: Option<usize>,
     ) -> RowStep<'s, 'b, T> {
-        RowStep { input: self, section, mapping, action, location, element, is_for_old_key: false }
+        RowStep { input: self, section, mapping, action, location, element, kind: StepKind::Plain }
     }
 
     /// Returns what a Debezium event does to the table of a mapping, or `None` if it does nothing.
-    fn action_of_event(
+    pub(super) fn action_of_event(
         &self,
         mapping: &Mapping<T>,
         event: &Document<'b>,
@@ -377,55 +426,6 @@ fn not_rows(path: &[String]) -> RecordError {
     )
 }
 
-/// Returns whether a tombstone deletes a row of this mapping. Fails if the mapping does not accept
-/// tombstones.
-fn deletes_by_tombstone<T: Table>(mapping: &Mapping<T>) -> Result<bool, RecordError> {
-    match mapping.tombstones {
-        TombstonePolicy::Bad => Err(unexpected_tombstone(mapping)),
-        TombstonePolicy::Delete => {
-            Ok(!mapping.ignores_tombstones() && !mapping.section.events.skips_tombstones())
-        }
-        TombstonePolicy::Skip => Ok(false),
-    }
-}
-
-#[cold]
-fn unexpected_tombstone<T: Table>(mapping: &Mapping<T>) -> RecordError {
-    if mapping.section.soft.is_some() {
-        return RecordError::new(Reason::Tombstone, mapping.tombstone_cannot_mark_row());
-    }
-
-    let message = format!(
-        "a record without a value{}. If it should delete nothing, set delete = \"none\", which skips every such \
-         record",
-        advice_for_deletes(mapping).unwrap_or_default()
-    );
-    RecordError::new(Reason::Tombstone, message)
-}
-
-/// Returns how the tombstones of a mapping could delete rows.
-fn advice_for_deletes<T: Table>(mapping: &Mapping<T>) -> Option<String> {
-    let factory = mapping.table_factory.filter(|_| !mapping.is_statement())?;
-    if mapping.mode.folds() || mapping.replaces() {
-        return Some(". If it should delete the row with its key, set delete = \"tombstone\"".to_owned());
-    }
-
-    let is_record_key = |source: &Option<ColumnSource>| *source == Some(ColumnSource::Key(Vec::new()));
-    let column = mapping.sources.iter().position(is_record_key).map(|index| &mapping.table.columns()[index]);
-    let definition = column.map(|column| {
-        let type_name = match factory.dialect.types.unindexable.contains(&column.type_name.as_str()) {
-            true => ColumnType::Text.name_in_key(factory.dialect, KEY_LENGTH),
-            false => column.type_name.clone(),
-        };
-        format!(" ({} {type_name} PRIMARY KEY)", factory.dialect.identifier(&column.name))
-    });
-    Some(format!(
-        ". If records should overwrite and delete the rows of their keys, give the table a primary key that is \
-         filled from the record's key{}, and set mode = \"upsert\" and delete = \"tombstone\"",
-        definition.unwrap_or_default()
-    ))
-}
-
 impl<'b, T: Table> RowStep<'_, 'b, T> {
     /// Returns the row as JSON. This prints the value if it is the row and was not decoded from JSON.
     pub(crate) fn row(&self) -> Option<JsonNode<'b>> {
@@ -456,7 +456,18 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
             && self.element.is_none()
             && !self.mapping.replaces()
             && !self.mapping.takes_delete_key_from_before
+            && !matches!(self.kind, StepKind::OldKey | StepKind::NewKey)
             && !self.input.is_shared()
+    }
+
+    /// Returns whether this is an inferred delete, which depends on the surroundings of its mapping.
+    #[inline]
+    pub(crate) fn is_inferred_delete(&self) -> bool {
+        match self.kind {
+            StepKind::Plain | StepKind::NewKey => false,
+            StepKind::OldKey => !self.mapping.section.is_debezium,
+            StepKind::LoneTombstone | StepKind::HiddenDelete => true,
+        }
     }
 
     /// Returns false only for the second and later rows of the array that `rows` names.

@@ -15,6 +15,7 @@ use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Record};
 
 use super::step::RecordResult;
+use super::tombstones::lone_tombstone_takers;
 use crate::config::{FieldPath, FilterInput, RecordFilter};
 use crate::decode::change_tools::change_tool;
 use crate::decode::csv::CsvFormat;
@@ -88,11 +89,20 @@ pub(crate) struct TopicRoutes<T> {
     pub(super) may_leave_fields: bool,
     /// See [`FilterInput::typed_marks`].
     pub(super) typed_marks: Vec<FieldPath>,
+    /// The result of [`lone_tombstone_takers`].
+    pub(super) lone_tombstone_takers: Vec<(usize, bool)>,
 }
 
 impl<T: Table> TopicRoutes<T> {
     pub(crate) fn new(sections: Vec<TableRoute<T>>, targets: Vec<usize>) -> Self {
-        let mut topic = Self { sections, targets, may_leave_fields: false, typed_marks: Vec::new() };
+        let lone_tombstone_takers = lone_tombstone_takers(&sections);
+        let mut topic = Self {
+            sections,
+            targets,
+            may_leave_fields: false,
+            typed_marks: Vec::new(),
+            lone_tombstone_takers,
+        };
         topic.find_columns_of_marks();
 
         let reads_parts = |mapping: &Mapping<T>| {

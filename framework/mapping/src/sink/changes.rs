@@ -43,6 +43,12 @@ impl<T: Table> BatchChanges<T> {
             .collect()
     }
 
+    /// See [`Database::has_inferred_delete`](super::Database::has_inferred_delete).
+    #[doc(hidden)]
+    pub fn has_inferred_delete(&self) -> bool {
+        self.table_changes.first().is_some_and(|first| first.changes.has_inferred_delete)
+    }
+
     /// Encodes a batch. `same` lists keys that differ in their bytes but are equal for the database.
     ///
     /// # Errors

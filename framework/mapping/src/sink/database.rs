@@ -67,6 +67,18 @@ pub trait Database: Send + Sync + 'static {
     /// Returns the tables that a plan truncates, each with the record that requests it.
     fn truncates(plan: &Self::Plan) -> Vec<(&Self::Table, RecordPosition)>;
 
+    /// Returns whether a plan deletes a row, or looks one up, although no record plainly asks for that.
+    #[doc(hidden)]
+    fn has_inferred_delete(_plan: &Self::Plan) -> bool {
+        false
+    }
+
+    /// Describes a foreign key whose `ON DELETE` action fires if the sink deletes a row of this table.
+    #[doc(hidden)]
+    async fn delete_action(_tx: &mut Self::Tx, _table: &Self::Table) -> Result<Option<String>, SinkError> {
+        Ok(None)
+    }
+
     /// Returns whether two descriptions refer to the same table.
     fn is_same(one: &Self::Table, other: &Self::Table) -> bool;
 

@@ -11,7 +11,7 @@ use crate::table::column::Table;
 use crate::table::mode::Mode;
 
 /// Returns whether the partition of an offset row is written to this table.
-fn writes_to_table((_, _, _, sink): &StoredOffsetRow, target: &str) -> bool {
+pub(super) fn writes_to_table((_, _, _, sink): &StoredOffsetRow, target: &str) -> bool {
     sink.as_deref().and_then(StoredSinkName::parse).is_some_and(|sink| sink.has_table(target))
 }
 

@@ -4,14 +4,15 @@
 //! The *catalog* is the database's description of its tables. A *plan* is a batch that has been encoded for
 //! one database, and is ready to be written.
 //!
-//! Invariant: the sink is immutable once opened. If `write` detects a change in the catalog, it fails with
-//! `StaleCatalog`, and the engine opens the sink again.
+//! Invariant: an opened sink changes only by learning the surroundings of its mappings. If `write` detects a
+//! change in the catalog, it fails with `StaleCatalog`, and the engine opens the sink again.
 
 mod bypassed_triggers;
 mod changes;
 mod database;
 mod duplicates;
 mod guards;
+mod inferred_deletes;
 mod keys;
 mod leading_zeros;
 mod locks;
@@ -158,6 +159,8 @@ impl<D: Database, C> TableSink<D, C> {
         };
 
         self.ensure_missing_tables_still_missing(tx, batch).await?;
+        let is_outdated = D::has_inferred_delete(plan) && self.read_surroundings(tx, batch).await?;
+        let plan = if is_outdated { &self.plan(batch)? } else { plan };
         for (table, record) in D::truncates(plan) {
             self.check_truncate_allowed(tx, batch, &table.display(), record).await?;
         }
@@ -170,6 +173,9 @@ impl<D: Database, C> TableSink<D, C> {
         }
         if let Err(error) = &mut written {
             duplicates::refer_to_manual(error);
+            if D::has_inferred_delete(plan) {
+                inferred_deletes::blame_rejected_delete(error, batch);
+            }
         }
 
         leading_zeros::warn(&self.mappings, batch);

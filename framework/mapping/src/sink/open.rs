@@ -90,6 +90,9 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
         // Restore the order of the topics, so that all writers write their tables in the same order.
         found.sort_by_key(|(nth, ..)| *nth);
         for (_, topic, sections) in found {
+            for mapping in sections.iter().filter_map(TableRoute::mapping) {
+                Self::read_delete_action(tx, mapping).await?;
+            }
             sink.mappings.add_sections(topic, sections);
         }
         Ok(sink)

@@ -3,13 +3,15 @@
 //! Invariant: a record is reported only if its row would also be missing without the other bad records of the
 //! batch. An error that names no record leads to a [search](super::Search), or the engine splits the batch.
 
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use oncesink_engine::{BadRecord, Batch, Class, Failure, SinkError, Written};
+use oncesink_engine::{BadRecord, Batch, Class, Failure, Reason, SinkError, Written};
 
 use super::changes::BatchChanges;
 use crate::batch::changes::RecordPosition;
 use crate::batch::encode::{missing_rows, none_unmatched};
+use crate::route::tombstones::describe_lone_tombstone;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
 
@@ -28,6 +30,9 @@ pub struct BatchSummary<T> {
     /// The number of rows and keys that remain after merging.
     pub(super) rows: usize,
     pub(super) has_multi_step_record: bool,
+    pub(super) has_inferred_delete: bool,
+    /// The rows that must be missing.
+    pub(super) lookups: Vec<MissingRow>,
 }
 
 impl<T: Table> BatchChanges<T> {
@@ -43,7 +48,21 @@ impl<T: Table> BatchChanges<T> {
                 && (table_changes.changes.is_statement || table_changes.changes.has_deletes())
         });
 
+        let entries =
+            self.table_changes.iter().enumerate().filter(|(_, entry)| entry.changes.expects_no_rows);
+        let lookups = entries.flat_map(|(index, entry)| {
+            entry
+                .changes
+                .changed_before_deletes()
+                .sources
+                .iter()
+                .flatten()
+                .map(move |record| (index, *record))
+        });
+
         BatchSummary {
+            has_inferred_delete: self.has_inferred_delete(),
+            lookups: lookups.collect(),
             table_changes: table_changes.collect(),
             bad_record_may_remove_rows,
             written: self.written.clone(),
@@ -57,12 +76,59 @@ impl<T: Table> BatchChanges<T> {
 }
 
 impl<T: Table> BatchSummary<T> {
+    /// See [`Database::has_inferred_delete`](super::Database::has_inferred_delete).
+    #[doc(hidden)]
+    pub fn has_inferred_delete(&self) -> bool {
+        self.has_inferred_delete
+    }
+
     /// Returns the result of a batch whose steps have ended with `sent`. `missing` is in the order of the
     /// steps.
     ///
     /// # Errors
     /// Returns the records whose rows are missing, or else the error of the steps.
     pub fn result(
+        &self,
+        batch: &Batch,
+        sent: Result<(), SinkError>,
+        missing: &[MissingRow],
+    ) -> Result<Written, SinkError> {
+        if self.lookups.is_empty() {
+            return self.result_of_changes(batch, sent, missing);
+        }
+
+        // After an error, a lookup may not have run.
+        let existing = if sent.is_ok() { self.records_with_rows(batch, missing) } else { Vec::new() };
+        if !existing.is_empty() {
+            return Err(SinkError::Bad(existing));
+        }
+
+        let lookups: HashSet<usize> = self.lookups.iter().map(|(index, _)| *index).collect();
+        let missing = Vec::from_iter(missing.iter().copied().filter(|(index, _)| !lookups.contains(index)));
+        self.result_of_changes(batch, sent, &missing)
+    }
+
+    /// Returns the records whose lookups have found a row.
+    fn records_with_rows(&self, batch: &Batch, missing: &[MissingRow]) -> Vec<BadRecord> {
+        let flat = |(index, record): &MissingRow| (*index, record.part, record.offset);
+        let missing: HashSet<_> = missing.iter().map(flat).collect();
+        let found = self.lookups.iter().map(flat).filter(|lookup| !missing.contains(lookup));
+        let found: HashMap<_, _> = found.map(|(index, part, offset)| ((part, offset), index)).collect();
+
+        let parts = batch.parts().iter().enumerate();
+        let records = parts.flat_map(|(nth, part)| part.records().map(move |record| (nth, record)));
+        let bad_records = records.filter_map(|(part, record)| {
+            let table = self.table_changes[*found.get(&(part, record.offset()))?].1.as_ref()?.display();
+            let obstacle =
+                "the table has a row with its key, and only the event shows what to do with that row";
+
+            let message = format!("{table}: {}", describe_lone_tombstone(obstacle));
+            Some(BadRecord { table: Some(table), ..record.bad_record(Reason::LoneTombstone, message) })
+        });
+        bad_records.collect()
+    }
+
+    fn result_of_changes(
         &self,
         batch: &Batch,
         sent: Result<(), SinkError>,

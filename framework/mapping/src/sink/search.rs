@@ -73,6 +73,11 @@ impl<T: Table> Search<T> {
         if !may_depend_on_row || (merged.has_multi_step_record && !is_one_record) {
             return None;
         }
+        // The verdict on an inferred delete needs its record alone, and a search takes each missing row for
+        // an error.
+        if (merged.has_inferred_delete && !is_one_record) || !merged.lookups.is_empty() {
+            return None;
+        }
 
         let search =
             Self { changes: BatchChanges::from_encoded(mappings, mappings.encode_by_record(batch).ok()?) };

@@ -255,6 +255,20 @@ pub trait Table: fmt::Debug + Send + Sync + 'static {
         true
     }
 
+    /// Returns whether the collation of a text column makes different strings the same key. The padding of a
+    /// type with a fixed length does not count.
+    #[doc(hidden)]
+    fn merges_spellings(&self, column: usize) -> bool {
+        let _ = column;
+        false
+    }
+
+    /// Returns the names of the columns of each unique index, including the primary key.
+    #[doc(hidden)]
+    fn unique_indexes(&self) -> Vec<Vec<String>> {
+        vec![self.primary_key()]
+    }
+
     /// Returns the reason and the fix if the database cannot add to a numeric column exactly.
     fn refuses_sums(&self, column: usize) -> Option<&'static str> {
         let _ = column;

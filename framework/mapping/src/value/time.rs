@@ -84,6 +84,12 @@ impl Zone {
         shifted(local, -offset.seconds())
     }
 
+    /// Returns whether an earlier instant has the same local time as this one, because the clocks were set
+    /// back.
+    pub(crate) fn repeats_local_time(&self, instant: i64) -> bool {
+        self.wall(instant).and_then(|local| self.instant(local)).is_ok_and(|earliest| earliest != instant)
+    }
+
     /// Converts an instant to the local time in this zone. Both are in microseconds since 1970-01-01.
     pub(crate) fn wall(&self, instant: i64) -> Result<i64, ConversionError> {
         let time = with_same_rules(instant)?;

@@ -182,7 +182,7 @@ impl<T: Table> TopicMappings<T> {
         }));
 
         let (arena, mut buffers) = (RecordArena::default(), Buffers::default());
-        let mut router = RecordRouter::new(topic, &arena);
+        let mut router = RecordRouter::for_written_records(topic, &arena);
         let mut builders = Vec::from_iter(topic.sections.iter().map(|_| None));
         let mut all = Vec::with_capacity(records.len());
 

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use oncesink::internal::PartitionTail;
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::store::Store;
 use oncesink::{
@@ -17,6 +18,10 @@ use super::database::CaseDatabase;
 const LARGE: usize = 1001;
 /// The partition of the filler records, which no case uses.
 const FILLERS_PARTITION: i32 = 99;
+
+/// The columns of the offsets table that a sink reads before it infers a delete.
+const OFFSETS_TABLE: &str =
+    "CREATE TABLE kafka_offsets (topic varchar(249), partition_id integer, last_offset bigint, sink text)";
 
 /// A record and its offset.
 type Placed = (Rec, i64);
@@ -51,6 +56,10 @@ pub(super) async fn write_case<W: CaseDatabase>(
     let ddl: Vec<&str> = ddl.iter().map(String::as_str).collect();
     // Schema names are truncated to 63 bytes, so leave room for the unique suffix.
     let db = W::new(name.get(..32).unwrap_or(name), &ddl).await;
+    if case.may_infer_deletes() {
+        db.execute(OFFSETS_TABLE).await;
+    }
+
     let placed = with_offsets(&case.records);
     let mut written = RecordCounts::default();
     let mut bad: Vec<BadRecord> = Vec::new();
@@ -64,6 +73,7 @@ pub(super) async fn write_case<W: CaseDatabase>(
             db: &db,
             sink: &sink,
             case,
+            placed: &placed,
             session,
             bad: BTreeMap::new(),
             counts: RecordCounts::default(),
@@ -118,7 +128,7 @@ fn with_offsets(records: &[Rec]) -> Vec<Placed> {
         .iter()
         .map(|rec| {
             let offset = next.entry((&rec.topic, rec.partition)).or_default();
-            *offset += 1;
+            *offset += 1 + i64::from(rec.follows_gap);
             (rec.clone(), *offset - 1)
         })
         .collect()
@@ -157,6 +167,8 @@ struct Writer<'w, W: CaseDatabase> {
     db: &'w W,
     sink: &'w W::Sink,
     case: &'w Case,
+    /// All records of the case.
+    placed: &'w [Placed],
     session: Option<<W::Store as Store>::Session>,
     bad: BTreeMap<Place, BadRecord>,
     counts: RecordCounts,
@@ -169,7 +181,7 @@ impl<W: CaseDatabase> Writer<'_, W> {
         loop {
             let rest: Vec<&Placed> =
                 records.iter().filter(|placed| !self.bad.contains_key(&place(placed))).collect();
-            match self.attempt(&rest).await {
+            match self.attempt(records).await {
                 Ok(written) => return self.count(&rest, &written),
                 Err(SinkError::Bad(bad)) => {
                     assert!(!bad.is_empty());
@@ -195,8 +207,13 @@ impl<W: CaseDatabase> Writer<'_, W> {
         }
     }
 
-    async fn attempt(&mut self, records: &[&Placed]) -> Result<Written, SinkError> {
-        let mut batch = batch(records);
+    async fn attempt(&mut self, records: &[Placed]) -> Result<Written, SinkError> {
+        let mut parts = parts(records, self.placed);
+        for part in &mut parts {
+            self.bad.values().for_each(|bad| _ = part.set_aside(bad.clone()));
+        }
+
+        let mut batch = Batch::new(parts);
         self.case.schemas.serve(batch.parts());
         batch.set_encoded(self.sink.encode(&batch)?);
         let store = self.db.store();
@@ -250,14 +267,28 @@ fn to_bad_record((rec, offset): &Placed, failure: Failure) -> BadRecord {
     }
 }
 
-fn batch(records: &[&Placed]) -> Batch {
-    let mut slices: BTreeMap<(&str, i32), SliceBuilder> = BTreeMap::new();
-    for (rec, offset) in records {
-        let slice = slices.entry((&rec.topic, rec.partition)).or_insert_with(|| {
-            SliceBuilder::new(TopicPartition::new(rec.topic.as_str(), rec.partition), *offset)
-        });
+/// Returns the parts of a batch, as a sink reads them that has started after the beginning of each partition.
+fn parts(records: &[Placed], all: &[Placed]) -> Vec<Part> {
+    let push = |slice: &mut SliceBuilder, (rec, offset): &Placed| {
         let headers = rec.headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
         slice.push(*offset, Some(rec.timestamp), None, rec.key.as_deref(), rec.value.as_deref(), headers);
+    };
+
+    let mut slices: BTreeMap<(&str, i32), (PartitionTail, SliceBuilder)> = BTreeMap::new();
+    for placed @ (rec, offset) in records {
+        let (_, slice) = slices.entry((&rec.topic, rec.partition)).or_insert_with(|| {
+            let place = TopicPartition::new(rec.topic.as_str(), rec.partition);
+            let is_earlier = |(other, at): &&Placed| {
+                (&other.topic, other.partition) == (&rec.topic, rec.partition) && at < offset
+            };
+
+            let mut earlier = SliceBuilder::new(place.clone(), 0);
+            all.iter().rfind(is_earlier).inspect(|previous| push(&mut earlier, previous));
+            let mut tail = PartitionTail::new(place.clone(), offset - i64::from(rec.follows_gap), false);
+            tail.finish(earlier);
+            (tail, SliceBuilder::new(place, *offset))
+        });
+        push(slice, placed);
     }
-    Batch::new(slices.into_values().map(|slice| Part::whole(Arc::new(slice.build()))).collect())
+    slices.into_values().map(|(mut tail, slice)| Part::whole(Arc::new(tail.finish(slice)))).collect()
 }

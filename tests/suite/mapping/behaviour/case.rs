@@ -4,7 +4,7 @@
 /// A database on which the cases run.
 pub(crate) use oncesink::plan::capability::Target as Database;
 
-/// A record. Its offset is its index among the records of its partition.
+/// A record. Its offset is its index among the records and gaps of its partition.
 #[derive(Clone, Debug)]
 pub(crate) struct Rec {
     pub(crate) topic: String,
@@ -13,12 +13,19 @@ pub(crate) struct Rec {
     pub(crate) value: Option<Vec<u8>>,
     pub(crate) headers: Vec<(String, Option<Vec<u8>>)>,
     pub(crate) timestamp: i64,
+    pub(crate) follows_gap: bool,
 }
 
 impl Rec {
     pub(crate) fn at(mut self, topic: &str, partition: i32) -> Self {
         self.topic = topic.to_owned();
         self.partition = partition;
+        self
+    }
+
+    /// Leaves the offset before this record out, as compaction or the marker of a transaction does.
+    pub(crate) fn after_gap(mut self) -> Self {
+        self.follows_gap = true;
         self
     }
 
@@ -42,6 +49,7 @@ fn rec(key: Option<&[u8]>, value: Option<&[u8]>) -> Rec {
         value: value.map(<[u8]>::to_vec),
         headers: Vec::new(),
         timestamp: 0,
+        follows_gap: false,
     }
 }
 
@@ -214,6 +222,14 @@ impl Case {
         self.fillers.extend(fillers);
         self.delete_fillers = delete_fillers.to_owned();
         self
+    }
+
+    /// Returns whether a record may be a lone tombstone, a flattened delete or a changed key.
+    pub(crate) fn may_infer_deletes(&self) -> bool {
+        self.records.iter().any(|record| {
+            let value = String::from_utf8_lossy(record.value.as_deref().unwrap_or_default());
+            record.follows_gap || value.contains(r#""__deleted""#) || value.contains(r#""old":"#)
+        })
     }
 
     pub(crate) fn ddl_on(&self, database: Database) -> impl Iterator<Item = &str> {

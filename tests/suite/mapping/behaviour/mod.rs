@@ -55,6 +55,7 @@ macro_rules! cases {
 }
 
 mod absent;
+mod binlog_keys;
 mod changed_keys;
 mod collected;
 mod conditions;
@@ -66,10 +67,13 @@ mod guesses;
 mod iso_times;
 mod key_fields;
 mod keys;
+mod lone_tombstones;
 mod manual;
 mod matching;
+mod missed_events;
 mod modes;
 mod names;
+mod narrowed_keys;
 mod null_objects;
 mod nulls;
 mod numbers;
@@ -81,6 +85,7 @@ mod sections;
 mod shuffled;
 mod similar_names;
 mod snapshots;
+mod spellings;
 mod statements;
 mod sums;
 mod time_formats;

@@ -5,9 +5,7 @@ use oncesink_test_support::postgres::Schema;
 
 use super::Tool::{Canal, Maxwell};
 use super::{pipeline_with, run};
-use crate::harness::{CommandOutput, TestDatabase, TestPipeline, on_all};
-
-on_all!(changed_keys_are_reported_with_several_partitions_or_a_foreign_key);
+use crate::harness::{CommandOutput, TestDatabase, TestPipeline};
 
 async fn assert_warnings<P: TestDatabase>(
     pipeline: &TestPipeline<P>,
@@ -25,49 +23,20 @@ async fn assert_warnings<P: TestDatabase>(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn canals_notations_and_a_hidden_truncate_are_reported() {
+async fn canals_notations_are_reported() {
     let row = r#"{"id":"a","doc":"{\"a\": 1}","kind":"2","gear":"1","pic":"ÿØ"}"#;
     let types = r#","mysqlType":{"id":"binary(16)","doc":"json","kind":"enum('a','b')","gear":"SET('a','b')","pic":"blob"}"#;
     let columns = "id bytea PRIMARY KEY, doc jsonb, kind text, gear text, pic bytea";
     let pipeline = pipeline_with::<Schema>(columns, &[Canal.event("insert", row, types)]).await;
 
-    let wrong = Canal.recipe("columns.id.as = 'latin1'\ncolumns.pic.as = 'utf8'")
-        + "[[sinks.ledger.table]]\nmode = 'skip'";
+    let wrong = Canal.recipe("columns.id.as = 'latin1'\ncolumns.pic.as = 'utf8'");
     let options =
         [("id", "`binary"), ("doc", "`json"), ("kind", "`enum"), ("gear", "`set"), ("pic", "`varbinary")];
     let right = Canal
         .recipe(&options.map(|(column, source_type)| Canal.column_options(column, source_type)).concat());
 
-    let warnings = [
-        "pad_to = 16",
-        "as = \"json\"",
-        "as = \"enum\"",
-        "as = \"set\"",
-        "as = \"latin1\"",
-        "skips a TRUNCATE",
-    ];
+    let warnings = ["pad_to = 16", "as = \"json\"", "as = \"enum\"", "as = \"set\"", "as = \"latin1\""];
     assert_warnings(&pipeline, &wrong, &right, &warnings).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn label_that_has_moved_is_reported_but_a_translated_one_is_not() {
-    const MOVED: &str = "has another position";
-    let types =
-        r#","mysqlType":{"id":"int","kind":"enum('new','on, hold','Paid')","gear":"SET('it''s', 'b')"}"#;
-    let event = Canal.event("insert", r#"{"id":"1","kind":"2","gear":"1"}"#, types);
-    let pipeline = pipeline_with::<Schema>("id integer PRIMARY KEY, kind text, gear text", &[event]).await;
-    let recipe = |kind: &str, gear: &str| {
-        Canal.recipe(&format!(
-            "columns.kind = {{ as = 'enum', labels = {kind} }}\ncolumns.gear = {{ as = 'set', labels = {gear} }}"
-        ))
-    };
-
-    let wrong = recipe("['new', 'Paid']", r#"["a", "it's"]"#);
-    let right = recipe("['new', 'new', 'Paid']", "['eins', 'zwei']");
-    assert_warnings(&pipeline, &wrong, &right, &[MOVED, "boats.kind: ", "boats.gear: "]).await;
-
-    let CommandOutput { code, err, .. } = run(&pipeline, &wrong, "run --until-end").await;
-    assert!(code == 0 && err.contains(MOVED), "{err}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -117,7 +86,7 @@ async fn a_table_without_events_is_reported_only_if_other_events_are_skipped() {
     let crew = "[[sinks.ledger.table]]\ntable = 'crew'\nwhen.'value.table' = 'crwe'\nrows = 'value.data'\n";
     let strict = Maxwell.recipe("") + crew;
     let skipping = format!("{strict}[[sinks.ledger.table]]\nmode = 'skip'");
-    assert_warnings(&pipeline, &skipping, &strict, &["no sampled record matches table mapping 5 ("]).await;
+    assert_warnings(&pipeline, &skipping, &strict, &["no sampled record matches table mapping 4 ("]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -131,26 +100,38 @@ async fn documents_in_strings_are_reported_unless_the_column_has_other_values() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn changed_key_that_no_mapping_deletes_is_reported() {
-    for (old, is_changed) in [(r#"{"id":"1"}"#, true), (r#"{"id":"2","name":null}"#, false)] {
-        let event = Canal.event("update", r#"{"id":"2","name":"Alma"}"#, &format!(r#","old":[{old}]"#));
-        let pipeline = pipeline_with::<Schema>("id integer PRIMARY KEY, name text", &[event]).await;
+async fn changed_key_in_the_first_of_two_partitions_waits_for_the_option() {
+    let update = Canal.event("update", r#"{"id":"2"}"#, r#","old":[{"id":"1"}]"#);
+    let events = [Canal.event("insert", r#"{"id":"1"}"#, ""), update];
+    let pipeline = pipeline_with::<Schema>("id integer PRIMARY KEY", &events).await;
+    let option = "partitioned_by_table = true";
 
-        let printed = run(&pipeline, &Canal.recipe(""), "check").await.assert_success();
-        assert_eq!(printed.contains("the old key stays"), is_changed, "{printed}");
-    }
+    run(&pipeline, &Canal.recipe("").replace(option, ""), "run --until-end").await.assert_failure(4, option);
+    run(&pipeline, &Canal.recipe(""), "run --until-end").await.assert_success();
+    assert_eq!(pipeline.schema.texts("SELECT concat(id) FROM boats").await, ["2"]);
+    run(&pipeline, &Canal.recipe(""), "verify").await.assert_success();
+
+    pipeline
+        .kafka
+        .produce(&pipeline.topic, [0, 1].map(|partition| Record::to(partition).value(events[0].clone())))
+        .await;
+    let printed = run(&pipeline, &Canal.recipe(""), "check").await.assert_success();
+    assert!(printed.contains("can leave an obsolete row"), "{printed}");
 }
 
-async fn changed_keys_are_reported_with_several_partitions_or_a_foreign_key<P: TestDatabase>() {
-    const CREW: &str =
-        "CREATE TABLE crew (boat integer, FOREIGN KEY (boat) REFERENCES boats (id) ON DELETE CASCADE)";
-    let insert = |id| Maxwell.event("insert", &format!(r#"{{"id":{id}}}"#), "");
-    let pipeline = pipeline_with::<P>("id integer PRIMARY KEY", &[insert(1)]).await;
-    pipeline.kafka.produce(&pipeline.topic, [Record::to(1).value(insert(2))]).await;
+#[tokio::test(flavor = "multi_thread")]
+async fn changed_key_with_a_cascade_is_found_by_check_and_written_in_replica_mode() {
+    const CREW: &str = "CREATE TABLE crew (boat integer REFERENCES boats ON DELETE CASCADE);
+        INSERT INTO boats VALUES (1); INSERT INTO crew VALUES (1)";
+    let update = Maxwell.event("update", r#"{"id":2}"#, r#","old":{"id":1}"#);
+    let mut pipeline = pipeline_with::<Schema>("id integer PRIMARY KEY", &[update]).await;
     pipeline.schema.execute(CREW).await;
+    let recipe = Maxwell.recipe("");
 
-    let crew = "[[sinks.ledger.table]]\ntable = 'crew'\nwhen.'value.table' = 'crew'\nrows = 'value.data'\n";
-    let wrong = crew.to_owned() + &Maxwell.recipe("");
-    let (right, _) = wrong.rsplit_once("[[sinks").unwrap();
-    assert_warnings(&pipeline, &wrong, right, &["in several partitions", "Drop that foreign key"]).await;
+    let CommandOutput { out, .. } = run(&pipeline, &recipe, "check").await;
+    assert!(out.contains("crew_boat_fkey") && out.contains("replica = true"), "{out}");
+
+    pipeline.target_options = ", replica = true".to_owned();
+    run(&pipeline, &recipe, "run --until-end").await.assert_success();
+    assert_eq!(pipeline.schema.texts("SELECT concat(id, boat) FROM boats, crew").await, ["21"]);
 }

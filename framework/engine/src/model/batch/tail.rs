@@ -1,8 +1,8 @@
 //! What a record knows about the part of its partition that precedes it.
 //!
-//! Compaction can remove the delete event before a tombstone. That leaves a gap in the offsets, but so does the
-//! marker of a transaction, and only the record before the gap can tell the two apart. A reader therefore keeps
-//! a [`PartitionTail`], which passes that record from one slice to the next.
+//! Compaction can remove the delete event before a tombstone. That leaves a gap in the offsets, but so does
+//! the marker of a transaction, and only the record before the gap can tell the two apart. A reader therefore
+//! keeps a [`PartitionTail`], which passes that record from one slice to the next.
 
 use super::{RecordEntry, Slice, SliceBuilder};
 use crate::model::position::after;
@@ -17,8 +17,8 @@ pub(super) struct SliceLead {
     /// The offset after the previous record. Without one, it is the offset at which reading began.
     pub(super) expected_offset: i64,
     pub(super) is_from_beginning: bool,
-    /// The previous record, if it has the same key as the first one and a gap lies between them. Its bytes are
-    /// in the slice's arena.
+    /// The previous record, if it has the same key as the first one and a gap lies between them. Its bytes
+    /// are in the slice's arena.
     pub(super) previous: Option<RecordEntry>,
 }
 
@@ -37,8 +37,8 @@ pub struct PartitionTail {
 }
 
 impl PartitionTail {
-    /// Creates the tail of a reader that starts at `start`. `is_from_beginning` says whether that reader sees, or
-    /// has seen, all earlier records of the partition.
+    /// Creates the tail of a reader that starts at `start`. `is_from_beginning` says whether that reader
+    /// sees, or has seen, all earlier records of the partition.
     pub fn new(place: TopicPartition, start: i64, is_from_beginning: bool) -> Self {
         Self { lead: SliceLead::at(start, is_from_beginning), last: SliceBuilder::new(place, start) }
     }
@@ -117,8 +117,8 @@ impl<'a> Record<'a> {
         previous.map_or(self.slice.lead.expected_offset, |entry| after(entry.offset)) < self.offset
     }
 
-    /// Returns the last record before the [gap](Self::follows_gap), if it is known and has the same key. It may
-    /// have been skipped or bad.
+    /// Returns the last record before the [gap](Self::follows_gap), if it is known and has the same key. It
+    /// may have been skipped or bad.
     pub fn same_key_before_gap(&self) -> Option<Record<'a>> {
         let slice = self.slice;
         let previous = slice.view(slice.entry_before(self.offset).or(slice.lead.previous.as_ref())?);
@@ -135,8 +135,8 @@ impl<'a> Record<'a> {
 mod tests {
     use super::*;
 
-    /// Reads slices of `(offset, key)` from `start` on. Returns for each record whether it follows a gap, and the
-    /// offset of the record with its key before that gap.
+    /// Reads slices of `(offset, key)` from `start` on. Returns for each record whether it follows a gap, and
+    /// the offset of the record with its key before that gap.
     fn gaps(start: i64, slices: &[&[(i64, &str)]]) -> Vec<Option<Option<i64>>> {
         let place = TopicPartition::new("t", 0);
         let mut tail = PartitionTail::new(place.clone(), start, false);

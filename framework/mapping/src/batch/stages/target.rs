@@ -60,6 +60,11 @@ impl<'m, T: Table> TargetStage<'m, T> {
             self.passes.push(Pass::new(pending.mapping, capacity, pending.row.clears_version));
         }
 
+        let pass = &mut self.passes[index];
+        if pass.examined_part.replace(pending.from.part) != Some(pending.from.part) {
+            pass.keeps_spellings_apart |= pending.mapping.must_keep_spellings_apart(pending.step.input.value);
+        }
+
         self.has_deletes |= pending.removes_rows;
         self.has_rows |= !pending.removes_rows;
     }
@@ -128,6 +133,10 @@ pub(super) struct Pass<'m, T> {
     truncate: Option<(RecordPosition, ChangeSequence)>,
     /// Whether the rows are snapshot events, for which the version column is written like any other.
     clears_versions: bool,
+    /// See [`Changes::keeps_spellings_apart`].
+    keeps_spellings_apart: bool,
+    /// The last batch part for which that was decided. The events of a partition have one source.
+    examined_part: Option<usize>,
 }
 
 impl<'m, T: Table> Pass<'m, T> {
@@ -140,7 +149,24 @@ impl<'m, T: Table> Pass<'m, T> {
             sources: Vec::new(),
             truncate: None,
             clears_versions,
+            keeps_spellings_apart: false,
+            examined_part: None,
         }
+    }
+
+    /// Returns whether the pass writes an equal key in another spelling than `cell` gives for a step. Merging
+    /// the two would hide that from the database.
+    #[inline]
+    pub(super) fn has_other_spelling<'c>(
+        &'c self,
+        key: &[u8],
+        cell: impl Fn(usize) -> Option<&'c [u8]>,
+    ) -> bool {
+        let fold = self.fold.as_ref().filter(|_| self.keeps_spellings_apart);
+        let earlier = fold.and_then(|fold| fold.written_row(key));
+        earlier.is_some_and(|row| {
+            self.mapping.key.iter().any(|column| self.groups.cell(row, *column) != cell(*column))
+        })
     }
 
     /// Makes the pass begin with a truncation, which this record asks for.
@@ -188,6 +214,7 @@ impl<'m, T: Table> Pass<'m, T> {
             first_row_wins,
             is_statement,
             has_harmless_triggers,
+            keeps_spellings_apart: self.keeps_spellings_apart,
             ..changes
         }
     }

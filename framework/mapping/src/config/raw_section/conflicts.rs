@@ -69,6 +69,10 @@ impl RawSection {
                 delete_when.is_some() && debezium,
                 "format = \"debezium\" recognizes deletes by itself; remove delete_when",
             ),
+            (
+                delete_when.is_none() && self.partitioned_by_table,
+                "partitioned_by_table has no effect without delete_when; remove it",
+            ),
         ])
     }
 

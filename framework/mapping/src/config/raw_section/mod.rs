@@ -135,6 +135,8 @@ pub(super) struct RawSection {
     #[serde(default)]
     when: RecordFilter,
     delete_when: Option<RecordFilter>,
+    #[serde(default)]
+    partitioned_by_table: bool,
     truncate: Option<TruncateAction>,
     flattened: Option<FlattenedRecordOption>,
     delete_events: Option<DeleteEventAction>,
@@ -299,6 +301,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             null_rows: written.null_rows,
             when: if write_mode == WriteMode::Skip { when.into_destructive() } else { when },
             delete_when: written.delete_when.map(RecordFilter::into_destructive),
+            is_partitioned_by_table: written.partitioned_by_table,
             soft,
             truncate,
             events: ChangeEventOptions { flattened: written.flattened, deletes: written.delete_events },
@@ -308,6 +311,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             rounds: written.round,
             optional: written.optional,
             columns_of_others: Vec::new(),
+            other_topic: None,
             convert_like: written.convert_like,
             connector_zone,
             schema_defaults: written.schema_defaults,

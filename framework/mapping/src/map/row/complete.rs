@@ -60,7 +60,7 @@ impl<'b> RowBuilder<'b> {
         let mapping = step.mapping;
         for (column, _) in &mapping.cuts {
             if let (Some(cell), Some(source)) = (self.cells[*column], &mapping.sources[*column])
-                && (step.is_first_row() || source.is_in_row())
+                && (self.has_new_outer_cells || source.is_in_row())
             {
                 self.cells[*column] = Some(mapping.cut_cell(*column, source, cell, self.arena));
             }

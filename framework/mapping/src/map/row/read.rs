@@ -7,6 +7,7 @@ use crate::config::FieldPath;
 use crate::decode::document::{JsonNode, RowLocation};
 use crate::decode::error::RecordError;
 use crate::decode::json;
+use crate::decode::key::RecordKey;
 use crate::decode::object::Object;
 use crate::decode::schema::Schema;
 use crate::decode::text::TextFormat;
@@ -14,7 +15,7 @@ use crate::map::declared_fields;
 use crate::map::flatten::NameClash;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
-use crate::route::step::{RowAction, RowStep};
+use crate::route::step::{RowAction, RowStep, StepKind};
 use crate::table::column::Table;
 
 impl<'b> RowBuilder<'b> {
@@ -23,9 +24,15 @@ impl<'b> RowBuilder<'b> {
     #[inline]
     pub(super) fn read_fields<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
         let mapping = step.mapping;
-        let (value, location) = match (step.input.value, step.location) {
-            (Some(value), Some(location)) if needs_fields(step) && !is_stored_whole(step) => {
+        let (value, location) = match (step.input.value, step.location, step.input.key) {
+            (Some(value), Some(location), _) if needs_fields(step) && !is_stored_whole(step) => {
                 (value, location)
+            }
+            // The record key has fields of the deleted row, under the same names.
+            (None, _, Ok(RecordKey::Object(key)))
+                if step.kind == StepKind::LoneTombstone && mapping.has_key_in_row() =>
+            {
+                (key, RowLocation::TopLevel)
             }
             _ => {
                 self.fields.clear();

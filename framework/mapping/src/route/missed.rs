@@ -1,0 +1,210 @@
+//! Finds the deletes and truncates that miss a mapping only because they lack what its condition tests.
+//!
+//! For example, `when."value.region" = "eu"` takes the flattened events of some rows. The source may not log
+//! the old values of a deleted row, so its delete has a null, a 0 or an empty string in `region`. Such a
+//! field is *blank*, and such a delete is *hidden*. A truncate has neither a row nor a key.
+
+use oncesink_engine::Reason;
+use oncesink_engine::internal::path::Path;
+
+use super::step::{RecordResult, RoutedValue, RowAction, RowStep, StepKind};
+use super::topic::{TableRoute, TopicRoutes};
+use crate::config::{FieldPath, FilterInput, RecordFilter, TruncateAction};
+use crate::decode::debezium::{ChangeEvent, DELETED};
+use crate::decode::document::{Document, RowLocation};
+use crate::decode::error::RecordError;
+use crate::map::mapping::Mapping;
+use crate::map::unkeyed::PLACEHOLDERS;
+use crate::table::column::Table;
+
+/// The fields of a full change event that describe the change, and not the row.
+const EVENT_FIELDS: [&str; 6] = ["op", "source", "transaction", "ts_ms", "ts_us", "ts_ns"];
+
+/// Returns the top-level field of the value at which a path begins.
+fn top_level_field(path: &FieldPath) -> Option<&str> {
+    match path {
+        FieldPath::Record(Path::Value(names)) => names.first().map(String::as_str),
+        _ => None,
+    }
+}
+
+/// Returns whether a path can be in the row of a flattened event, whose own fields begin with `__`.
+fn is_in_flat_row(path: &FieldPath) -> bool {
+    top_level_field(path).is_some_and(|name| !name.starts_with("__"))
+}
+
+/// Returns whether a path is in the key or the row of a change event, which a truncate does not have.
+fn is_in_key_or_row(path: &FieldPath) -> bool {
+    matches!(path, FieldPath::Record(Path::Key(_)))
+        || (is_in_flat_row(path) && top_level_field(path).is_none_or(|name| !EVENT_FIELDS.contains(&name)))
+}
+
+/// Returns whether a field is missing or null, or has the default value of its type.
+fn is_blank(input: FilterInput<'_, '_>, path: &FieldPath) -> bool {
+    input
+        .written_at(path)
+        .is_none_or(|text| PLACEHOLDERS.contains(&&*text) || ["", "[]", "{}"].contains(&&*text))
+}
+
+/// Returns whether a condition tests the operation of a change event.
+fn tests_operation(when: &RecordFilter) -> bool {
+    when.field_paths().filter_map(top_level_field).any(|name| ["op", "__op", DELETED].contains(&name))
+}
+
+impl<T: Table> TopicRoutes<T> {
+    /// Returns whether a condition tests the key or the row of change events.
+    pub(super) fn filters_change_events(&self) -> bool {
+        self.is_debezium()
+            && self.sections.iter().flat_map(|section| section.when().field_paths()).any(is_in_key_or_row)
+    }
+
+    /// Returns the mappings for change events, each with its index, that would take an event if the
+    /// conditions on its unknown fields were met. A skip that depends on such a field counts only if it tests
+    /// the operation too.
+    fn takers_without(
+        &self,
+        input: FilterInput<'_, '_>,
+        is_unknown: impl Fn(&FieldPath) -> bool,
+    ) -> Vec<(usize, &Mapping<T>)> {
+        let mut takers = Vec::new();
+        for (index, section) in self.sections.iter().enumerate() {
+            match section {
+                TableRoute::Skip(when) => {
+                    let is_meant = tests_operation(when) || !when.field_paths().any(&is_unknown);
+                    if is_meant && when.fits(input) == Ok(true) {
+                        break;
+                    }
+                }
+                TableRoute::Write(mapping) => {
+                    if mapping.section.is_debezium
+                        && mapping.section.when.fits_without(input, &is_unknown) == Ok(true)
+                    {
+                        takers.push((index, &**mapping));
+                    }
+                }
+            }
+        }
+        takers
+    }
+
+    /// Returns the indices of the mappings that a value misses as a hidden delete. No mapping must have taken
+    /// it.
+    pub(super) fn takers_of_hidden_delete(&self, input: FilterInput<'_, '_>) -> Vec<usize> {
+        let event = input.value.map(|value| ChangeEvent::read(value, input.key.as_ref().ok()));
+        if !matches!(event, Some(Ok(ChangeEvent::Delete(Some(RowLocation::TopLevel))))) {
+            return Vec::new();
+        }
+
+        let takers = self.takers_without(input, |path| is_in_flat_row(path) && is_blank(input, path));
+        let deletes = |mapping: &Mapping<T>| {
+            let applies = mapping.section.has_deleting_records() || mapping.has_column_for_delete_mark();
+            let events = mapping.section.events;
+            mapping.section.is_copy()
+                && !events.keeps_flat_rows()
+                && !events.skips_deletes()
+                && (applies || events.writes_deletes())
+        };
+        takers.into_iter().filter(|(_, mapping)| deletes(mapping)).map(|(index, _)| index).collect()
+    }
+
+    /// Returns the mappings that a value misses as a truncate.
+    pub(super) fn takers_of_missed_truncate(
+        &self,
+        input: FilterInput<'_, '_>,
+        matched: &[usize],
+    ) -> Vec<&Mapping<T>> {
+        // Testing the operation first keeps this cheap for all other events.
+        let is_truncate = |value: &Document<'_>| {
+            ["op", "__op"].iter().any(|name| matches!(value.field(name), Ok(Some(op)) if op.raw == "\"t\""))
+                && matches!(ChangeEvent::read(value, None), Ok(ChangeEvent::Truncate))
+        };
+        if !input.value.is_some_and(is_truncate) {
+            return Vec::new();
+        }
+
+        let takers = self.takers_without(input, |path| is_in_key_or_row(path) && is_blank(input, path));
+        takers.into_iter().filter(|(index, _)| !matched.contains(index)).map(|(_, mapping)| mapping).collect()
+    }
+}
+
+impl<T: Table> RoutedValue<'_, '_, T> {
+    /// Makes a truncate bad unless all the mappings that it has missed skip truncates.
+    #[cold]
+    pub(super) fn reject_missed_truncate(&self, missed: &[&Mapping<T>]) -> RecordResult {
+        let Some(mapping) =
+            missed.iter().find(|mapping| mapping.section.truncate != Some(TruncateAction::Skip))
+        else {
+            return Ok(());
+        };
+
+        let message = format!(
+            "{}: the source's table was truncated, but the event has no key or row for the conditions to \
+             test. To keep the rows of this table, set truncate = \"skip\". Then delete those that the \
+             source no longer has",
+            mapping.table.display()
+        );
+        if self.matched.is_empty() {
+            return Err(Box::new(mapping.reject(self.record, RecordError::unknown_record(message), None)));
+        }
+        self.doubt.note(|| mapping.bad_record(self.record, Reason::Ambiguous, message, None));
+        Ok(())
+    }
+
+    /// Notes a doubt if the value is Canal's `TRUNCATE` of a table that has a mapping. Only a skip without a
+    /// condition must have taken it.
+    pub(super) fn note_skipped_truncate(&self) {
+        let is_truncate = |value: &Document<'_>| {
+            matches!(value.field("type"), Ok(Some(kind)) if kind.raw == "\"TRUNCATE\"")
+                && value.object().is_ok_and(|event| event.has("database") && event.has("table"))
+        };
+        if !self.value.is_some_and(is_truncate) {
+            return;
+        }
+
+        let is_ignored = |path: &FieldPath| {
+            !matches!(top_level_field(path), Some("database" | "table"))
+                && *path != FieldPath::Record(Path::Topic)
+        };
+        let fits =
+            |mapping: &&Mapping<T>| mapping.section.when.fits_without(self.tested, is_ignored) == Ok(true);
+        let Some(mapping) = self.topic.mappings().find(fits) else { return };
+
+        let message = format!(
+            "{}: the source's table was truncated, and this table would keep its rows. Delete them and skip \
+             the record. To keep them after every TRUNCATE, add a mapping with mode = \"skip\" and when = {{ \
+             \"value.type\" = \"TRUNCATE\" }} before the one without when",
+            mapping.table.display()
+        );
+        self.doubt.note(|| mapping.bad_record(self.record, Reason::Ambiguous, message, None));
+    }
+}
+
+impl<T: Table> RowStep<'_, '_, T> {
+    /// Returns this step as a hidden delete, or notes a doubt if it cannot be applied.
+    #[cold]
+    pub(super) fn into_hidden_delete(self) -> Option<Self> {
+        let step = Self { kind: StepKind::HiddenDelete, ..self };
+        let mapping = step.mapping;
+
+        let obstacle = match mapping.surroundings.other_topic.get() {
+            Some(topic) => format!("the row with its key may come from the topic {topic}"),
+            None if mapping.absent.is_some() => return None,
+            None if step.action == RowAction::Write && !mapping.can_find_rows => {
+                "it would create a row that the condition may exclude".to_owned()
+            }
+            None => match step.try_row() {
+                Ok(()) => return Some(step),
+                Err(bad) => bad.message,
+            },
+        };
+
+        let message = format!(
+            "a field that a condition tests is missing, null, 0 or empty in this delete event, which cannot \
+             be applied by its key alone: {obstacle}. Set REPLICA IDENTITY FULL on the source table, or \
+             filter on the key. To ignore the deletes of this mapping, which leaves their rows in the table, \
+             set delete_events = \"skip\""
+        );
+        step.doubt(Reason::Ambiguous, &message);
+        None
+    }
+}

@@ -1,0 +1,160 @@
+//! Decides what a tombstone does to the table of a mapping.
+//!
+//! Debezium sends a delete event and then a tombstone. A mapping that needs the event's value
+//! [ignores](Mapping::ignores_tombstones) the tombstone, unless it is *lone*: the offset before it is
+//! missing, and the previous record is not known to be the delete event of its key. Compaction may then have
+//! removed that event.
+//!
+//! A lone tombstone deletes the row of its record key. If that row may belong to another source table, the
+//! tombstone is bad instead, but only if the row exists.
+
+use oncesink_engine::Reason;
+
+use super::step::{Inference, RoutedValue, RowAction, RowStep, StepKind};
+use super::topic::TableRoute;
+use crate::decode::error::RecordError;
+use crate::dialect::types::{ColumnType, KEY_LENGTH};
+use crate::map::mapping::{Mapping, TombstonePolicy};
+use crate::map::source::ColumnSource;
+use crate::table::column::Table;
+
+/// Returns the message for a lone tombstone that cannot be applied because of `obstacle`.
+pub(crate) fn describe_lone_tombstone(obstacle: &str) -> String {
+    format!(
+        "compaction may have removed the delete event before this tombstone, which cannot take its place: \
+         {obstacle}. If the source no longer has the row, delete it yourself. To ignore all such tombstones, \
+         which leaves their rows in the table, set delete_events = \"apply-only\""
+    )
+}
+
+impl<T: Table> Mapping<T> {
+    /// Returns whether the mapping ignores tombstones, but would miss a delete if it ignored a lone one.
+    pub(super) fn needs_lone_tombstones(&self) -> bool {
+        let events = self.section.events;
+        let applies_delete_events =
+            !events.skips_deletes() && (!events.writes_deletes() || self.section.soft.is_some());
+
+        self.tombstones == TombstonePolicy::Delete
+            && self.ignores_tombstones()
+            && !events.skips_tombstones()
+            && applies_delete_events
+            && self.absent.is_none()
+            && self.section.when.may_take_delete_events()
+    }
+}
+
+impl<'b, T: Table> RoutedValue<'_, 'b, T> {
+    /// Returns the step that a tombstone takes in a mapping which would otherwise ignore it.
+    #[inline]
+    pub(super) fn step_of_lone_tombstone<'s>(
+        &'s self,
+        section: usize,
+        mapping: &'s Mapping<T>,
+    ) -> Option<RowStep<'s, 'b, T>> {
+        let Inference::LoneTombstone { may_be_bad } = self.inference else { return None };
+        let (_, is_filtered) =
+            self.topic.lone_tombstone_takers.iter().find(|(taker, _)| *taker == section)?;
+
+        let is_uncertain = *is_filtered
+            || mapping.surroundings.other_topic.get().is_some()
+            || mapping.has_column_for_delete_mark();
+        if is_uncertain && !may_be_bad {
+            return None;
+        }
+
+        let action = if is_uncertain { RowAction::ExpectNoRow } else { RowAction::Delete };
+        let step =
+            RowStep { kind: StepKind::LoneTombstone, ..self.step(section, mapping, (action, None), None) };
+        let mut key_sources = mapping.key.iter().flat_map(|column| &mapping.sources[*column]);
+
+        let obstacle = match step.try_row() {
+            Ok(()) if is_uncertain && !mapping.can_find_rows => {
+                "it does not show whether this mapping would have taken the event".to_owned()
+            }
+            Ok(()) => return Some(step),
+            // No event with such a record key can have written a row, so it belongs to another source table.
+            Err(bad)
+                if *is_filtered
+                    && bad.reason.is_skippable()
+                    && key_sources.all(ColumnSource::is_outside_value) =>
+            {
+                return None;
+            }
+            Err(bad) if bad.reason == Reason::NoKey => "its record key lacks a key column".to_owned(),
+            Err(bad) => bad.message,
+        };
+        if may_be_bad {
+            step.doubt(Reason::LoneTombstone, &describe_lone_tombstone(&obstacle));
+        }
+        None
+    }
+}
+
+/// Returns the indices of the mappings that need lone tombstones. Each comes with whether the value of a
+/// delete event decides if the mapping takes it.
+pub(super) fn lone_tombstone_takers<T: Table>(sections: &[TableRoute<T>]) -> Vec<(usize, bool)> {
+    let mut takers = Vec::new();
+    let mut follows_filtering_skip = false;
+
+    for (index, section) in sections.iter().enumerate() {
+        match section {
+            TableRoute::Skip(when) => {
+                follows_filtering_skip |= when.reads_value() && when.may_take_delete_events()
+            }
+            TableRoute::Write(mapping) if mapping.needs_lone_tombstones() => {
+                takers.push((index, follows_filtering_skip || mapping.section.when.reads_value()));
+            }
+            TableRoute::Write(_) => {}
+        }
+    }
+    takers
+}
+
+/// Returns whether a tombstone deletes a row of this mapping. Fails if the mapping does not accept
+/// tombstones.
+pub(super) fn deletes_by_tombstone<T: Table>(mapping: &Mapping<T>) -> Result<bool, RecordError> {
+    match mapping.tombstones {
+        TombstonePolicy::Bad => Err(unexpected_tombstone(mapping)),
+        TombstonePolicy::Delete => {
+            Ok(!mapping.ignores_tombstones() && !mapping.section.events.skips_tombstones())
+        }
+        TombstonePolicy::Skip => Ok(false),
+    }
+}
+
+#[cold]
+fn unexpected_tombstone<T: Table>(mapping: &Mapping<T>) -> RecordError {
+    if mapping.section.soft.is_some() {
+        return RecordError::new(Reason::Tombstone, mapping.tombstone_cannot_mark_row());
+    }
+
+    let message = format!(
+        "a record without a value{}. If it should delete nothing, set delete = \"none\", which skips every \
+         such record",
+        advice_for_deletes(mapping).unwrap_or_default()
+    );
+    RecordError::new(Reason::Tombstone, message)
+}
+
+/// Returns how the tombstones of a mapping could delete rows.
+fn advice_for_deletes<T: Table>(mapping: &Mapping<T>) -> Option<String> {
+    let factory = mapping.table_factory.filter(|_| !mapping.is_statement())?;
+    if mapping.mode.folds() || mapping.replaces() {
+        return Some(". If it should delete the row with its key, set delete = \"tombstone\"".to_owned());
+    }
+
+    let is_record_key = |source: &Option<ColumnSource>| *source == Some(ColumnSource::Key(Vec::new()));
+    let column = mapping.sources.iter().position(is_record_key).map(|index| &mapping.table.columns()[index]);
+    let definition = column.map(|column| {
+        let type_name = match factory.dialect.types.unindexable.contains(&column.type_name.as_str()) {
+            true => ColumnType::Text.name_in_key(factory.dialect, KEY_LENGTH),
+            false => column.type_name.clone(),
+        };
+        format!(" ({} {type_name} PRIMARY KEY)", factory.dialect.identifier(&column.name))
+    });
+    Some(format!(
+        ". If records should overwrite and delete the rows of their keys, give the table a primary key that \
+         is filled from the record's key{}, and set mode = \"upsert\" and delete = \"tombstone\"",
+        definition.unwrap_or_default()
+    ))
+}
