@@ -22,6 +22,7 @@ pub(crate) mod row;
 pub(crate) mod row_fields;
 pub(crate) mod snapshot;
 pub(crate) mod source;
+mod surroundings;
 #[cfg(test)]
 mod tests;
 pub(crate) mod time_zone;

@@ -12,7 +12,7 @@ use crate::decode::document::DocumentDecoder;
 use crate::decode::key::RecordKey;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
-use crate::route::topic::RecordRouter;
+use crate::route::router::RecordRouter;
 use crate::table::column::Table;
 use crate::value::Value;
 

@@ -11,8 +11,6 @@ mod evident;
 mod excluded;
 mod incomplete;
 mod kafka_keys;
-mod labels;
-mod merged_keys;
 mod notations;
 mod path_root;
 pub(crate) mod rows;

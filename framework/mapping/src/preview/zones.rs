@@ -8,8 +8,9 @@ use crate::route::step::RowStep;
 use crate::table::column::Table;
 use crate::table::object::TableObject;
 
-const VERSION: &str = "newer compares instants as local times of zone, so it can ignore a newer record in the \
-    hour that repeats when the clocks go back. See \"Instants as local times\" in docs/guides/time-zones.md";
+const VERSION: &str = "newer compares instants as local times of zone, so a record in the hour that repeats \
+    when the clocks go back is bad, or can be ignored if the column has round = true. See \"Instants as \
+    local times\" in docs/guides/time-zones.md";
 const EXPRESSION: &str = "zone turns this instant into a local time, but the sink's sessions use UTC, so the \
     TIMESTAMP is shifted. Set session_time_zone to the same zone, which also applies to defaults and triggers. If \
     the expression corrects the shift, remove that conversion at the same time";

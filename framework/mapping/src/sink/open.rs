@@ -95,6 +95,7 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
         for (_, topic, sections) in found {
             for mapping in sections.iter().filter_map(TableRoute::mapping) {
                 mapping.require_policies()?;
+                Self::read_delete_action(tx, mapping).await?;
             }
             sink.mappings.add_sections(topic, sections);
         }

@@ -15,8 +15,8 @@ use crate::batch::merge::RowVersion;
 use crate::batch::stages::missing_row_action;
 use crate::decode::arena::RecordArena;
 use crate::map::row::RowBuilder;
+use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep};
-use crate::route::topic::RecordRouter;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
 use crate::value::{self, Value};
@@ -182,7 +182,7 @@ impl<T: Table> TopicMappings<T> {
         }));
 
         let (arena, mut buffers) = (RecordArena::default(), Buffers::default());
-        let mut router = RecordRouter::new(topic, &arena);
+        let mut router = RecordRouter::for_written_records(topic, &arena);
         let mut builders = Vec::from_iter(topic.sections.iter().map(|_| None));
         let mut all = Vec::with_capacity(records.len());
 
