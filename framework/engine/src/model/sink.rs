@@ -235,14 +235,6 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Ok(false)
     }
 
-    /// Returns whether a record of the topic that is written twice fires a trigger that is not known to be
-    /// harmless.
-    #[doc(hidden)]
-    fn fires_triggers_again(&self, topic: &str) -> bool {
-        let _ = topic;
-        false
-    }
-
     /// Returns the names of the triggers that would fire again for existing rows if a topic were read again.
     ///
     /// # Errors

@@ -11,8 +11,8 @@ use crate::decode::arena::RecordArena;
 use crate::decode::document::DocumentDecoder;
 use crate::decode::key::RecordKey;
 use crate::map::source::ColumnSource;
-use crate::route::step::RowStep;
 use crate::route::router::RecordRouter;
+use crate::route::step::RowStep;
 use crate::table::column::Table;
 use crate::value::Value;
 

@@ -247,11 +247,6 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
         self.is_known_empty(tx, topic).await
     }
 
-    fn fires_triggers_again(&self, topic: &str) -> bool {
-        let mappings = self.mappings.all_of(topic).unwrap_or_default();
-        mappings.iter().any(|mapping| mapping.repeated_triggers().next().is_some())
-    }
-
     fn infers_rows(&self, topic: &str) -> bool {
         let mappings = self.mappings.all_of(topic).unwrap_or_default();
         mappings

@@ -97,7 +97,6 @@ trait OpenSink: Any + Send + Sync {
     fn can_duplicate(&self, topic: &str) -> bool;
     async fn can_start_over(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
     async fn is_known_empty(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
-    fn fires_triggers_again(&self, topic: &str) -> bool;
     fn table_keys(&self, topic: &str) -> Vec<TableKeys>;
     fn check_keys(&self, topic: &str, recorded: &RecordedKeys) -> Result<(), Failure>;
     fn target_tables(&self, topic: &str) -> Vec<TargetTable>;
@@ -162,10 +161,6 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
 
     async fn is_known_empty(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
         self.sink.is_known_empty(tx.get_mut(), topic).await
-    }
-
-    fn fires_triggers_again(&self, topic: &str) -> bool {
-        self.sink.fires_triggers_again(topic)
     }
 
     fn table_keys(&self, topic: &str) -> Vec<TableKeys> {
@@ -324,10 +319,6 @@ impl Sink<ErasedStore> for ErasedSink {
 
     async fn is_known_empty(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {
         self.0.is_known_empty(tx, topic).await
-    }
-
-    fn fires_triggers_again(&self, topic: &str) -> bool {
-        self.0.fires_triggers_again(topic)
     }
 
     fn table_keys(&self, topic: &str) -> Vec<TableKeys> {

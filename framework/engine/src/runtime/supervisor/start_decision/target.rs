@@ -93,7 +93,7 @@ impl<S: Store, K: Sink<S>> Targets for SinkTargets<S, K> {
 
             let is_repeat_harmful = !K::is_built_in_on(&self.store)
                 || sink.can_duplicate(topic)
-                || sink.fires_triggers_again(topic);
+                || sink.target_tables(topic).iter().any(|table| table.repeats_triggers);
             facts.insert(Arc::clone(topic), TargetFacts { is_repeat_harmful, is_known_empty });
         }
         Ok(facts)
