@@ -46,10 +46,7 @@ impl Database for Postgres {
         let operations = RequiredOperations::from_section(options);
         let mut table = catalog::read(tx, name, section, operations).await?;
 
-        if table.restricts_roles {
-            exposure::require_private_tables(tx, table.oid, &format!("{}.{}", table.schema, table.name))
-                .await?;
-        }
+        exposure::require_private_tables(tx, &table).await?;
 
         let key = if options.key().is_empty() { &table.primary } else { options.key() };
         if key.is_empty() && matches!(options.mode(), Mode::Upsert | Mode::Update) {

@@ -21,7 +21,7 @@ use super::triggers::{self, TRIGGERS, with_user_triggers};
 use super::types::TypeCatalog;
 use super::user_code::{REACHED_TABLES, RUNS_USER_CODE};
 use super::{Table, fingerprint, partitions_of};
-use crate::store::Tx;
+use crate::store::{Tx, exposure};
 use crate::value;
 
 /// Finds a relation by its name, together with our privileges on it. [`relation_query`] lists the parameters.
@@ -190,6 +190,7 @@ pub(crate) async fn check_written_table(
     check_durability(&table, &relation)?;
 
     let name = oncesink_sql::plan::Table::display(&table);
+    exposure::require_private_tables(tx, &table).await?;
     super::obstacles::add_missing_policies(tx, &mut table).await?;
     require_policies(&name, &table.objects, |command| written.commands.contains(&command))?;
     Ok(Some(name))
