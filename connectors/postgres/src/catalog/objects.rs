@@ -20,6 +20,7 @@ pub(crate) async fn read_objects(tx: &mut Tx, table: &Table) -> Result<Vec<Table
         "disabled delete action" => TableObject::DisabledAction { name, child: detail, is_on_delete: true },
         "disabled update action" => TableObject::DisabledAction { name, child: detail, is_on_delete: false },
         "trigger" => TableObject::Trigger { name, fix: Some(detail) },
+        "disabled trigger" => TableObject::DisabledTrigger { name, fix: Some(detail) },
         "persistent trigger" => TableObject::PersistentTrigger { name, fix: detail, is_deliberate: true },
         "unvalidated constraint" => TableObject::UnvalidatedConstraint { name, fix: detail },
         "unique index" => TableObject::UniqueIndex { name, columns, fix: Some(detail) },

@@ -44,8 +44,11 @@ SELECT CASE WHEN k.confdeltype IN ('c', 'n', 'd') THEN 'disabled delete action' 
    AND (k.confdeltype IN ('c', 'n', 'd') OR k.confupdtype IN ('c', 'n', 'd'))
    AND (SELECT p.confrelid = ANY (oids) FROM tree, pg_catalog.pg_constraint p WHERE p.oid = k.conparentid) IS NOT TRUE
 UNION ALL
-SELECT CASE WHEN t.tgenabled = 'O' THEN 'trigger' ELSE 'persistent trigger' END, t.tgname::text,
-       CASE WHEN t.tgenabled = 'O' THEN
+SELECT CASE WHEN t.tgenabled <> 'O' THEN 'persistent trigger' WHEN is_replica THEN 'disabled trigger' ELSE 'trigger' END,
+       t.tgname::text,
+       CASE WHEN t.tgenabled = 'O' AND is_replica THEN
+           format('ALTER TABLE %s ENABLE ALWAYS TRIGGER %I;', (pg_identify_object('pg_class'::regclass, t.tgrelid, 0)).identity, t.tgname)
+       WHEN t.tgenabled = 'O' THEN
            (WITH RECURSIVE up (relation, parent) AS (
                 SELECT t.tgrelid, t.tgparentid
                 UNION ALL
@@ -58,7 +61,7 @@ SELECT CASE WHEN t.tgenabled = 'O' THEN 'trigger' ELSE 'persistent trigger' END,
  WHERE t.tgrelid = ANY ((SELECT oids FROM tree)::oid[]) AND @is_user_trigger AND (t.tgparentid = 0 OR t.tgrelid = $1)
    -- The bits stand for INSERT, DELETE and UPDATE. TimescaleDB puts its trigger on every hypertable.
    AND t.tgtype & 28 <> 0 AND t.tgname <> 'ts_insert_blocker'
-   AND t.tgenabled::text IN ('A', CASE WHEN is_replica THEN 'R' ELSE 'O' END)
+   AND (t.tgenabled::text IN ('A', 'O') OR is_replica AND t.tgenabled = 'R')
 UNION ALL
 SELECT 'unique index', (SELECT c.relname::text FROM pg_catalog.pg_class c WHERE c.oid = i.indexrelid),
        concat(

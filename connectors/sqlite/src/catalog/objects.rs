@@ -39,9 +39,11 @@ pub(crate) async fn read_objects(tx: &mut Tx, table: &Table) -> Result<Vec<Table
     let query = if tx.is_replica() { REFERRING_ACTIONS } else { FOREIGN_KEYS };
     let keys: Vec<(String, String, bool)> =
         sqlx::query_as(query).bind(&table.name).fetch_all(tx.sql()).await?;
+    let triggers: Vec<String> = sqlx::query_scalar(TRIGGERS).bind(&table.name).fetch_all(tx.sql()).await?;
 
     let mut objects = Vec::new();
     if tx.is_replica() {
+        objects.extend(triggers.into_iter().map(|name| TableObject::DisabledTrigger { name, fix: None }));
         for (name, child, is_on_delete) in keys {
             objects.push(TableObject::DisabledAction { name, child, is_on_delete });
         }
@@ -54,8 +56,6 @@ pub(crate) async fn read_objects(tx: &mut Tx, table: &Table) -> Result<Vec<Table
             objects.push(TableObject::ForeignKey { name, parent });
         }
 
-        let triggers: Vec<String> =
-            sqlx::query_scalar(TRIGGERS).bind(&table.name).fetch_all(tx.sql()).await?;
         for name in triggers {
             let fix = Some(format!("DROP TRIGGER {};", quote::identifier(&name)));
             objects.push(TableObject::Trigger { name, fix });

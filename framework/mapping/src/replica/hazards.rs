@@ -30,8 +30,13 @@ impl<T: Table> TopicMappings<T> {
             found.hazards.extend(shifted_times.map(always));
 
             if mapping.section.is_copy() {
-                let objects = mapping.table.objects().iter().filter(|object| !mapping.accepts(object));
-                found.hazards.extend(objects.filter_map(|object| mapping.hazard_of(object)));
+                found.hazards.extend(mapping.table.objects().iter().filter_map(|object| {
+                    if mapping.accepts(object) {
+                        mapping.describe_unkept(object).map(always)
+                    } else {
+                        mapping.hazard_of(object)
+                    }
+                }));
                 found.copies.push(CopiedTable { name: table, gets_deletes: mapping.section.deletes() });
             }
         }
@@ -46,6 +51,7 @@ impl<T: Table> Mapping<T> {
             TableObject::ForeignKey { name, .. }
             | TableObject::DeleteAction { name, .. }
             | TableObject::Trigger { name, .. }
+            | TableObject::DisabledTrigger { name, .. }
             | TableObject::PersistentTrigger { name, .. } => format!("{}.{name}", self.table.display()),
             TableObject::Ancestor { is_partitioned: false, .. } => self.table.display(),
             _ => return false,
@@ -54,6 +60,17 @@ impl<T: Table> Mapping<T> {
         let mut prefixes =
             self.section.accepted_in_copy.iter().filter_map(|entry| full_name.strip_suffix(entry));
         prefixes.any(|prefix| prefix.is_empty() || prefix.ends_with('.'))
+    }
+
+    /// Returns a message if an object that is meant for the copy has no effect. It may exist to mask data.
+    fn describe_unkept(&self, object: &TableObject) -> Option<String> {
+        let TableObject::DisabledTrigger { name, fix } = object else { return None };
+        let keep = fix.as_ref().map(|fix| format!(". To keep both, run: {fix}")).unwrap_or_default();
+        Some(format!(
+            "table {}: accept_in_copy lists trigger {name}, but replica mode turns it off. Remove replica = \
+             true, or remove that entry if the copy can do without the trigger{keep}",
+            self.table.display()
+        ))
     }
 
     fn hazard_of(&self, object: &TableObject) -> Option<Hazard> {

@@ -189,6 +189,8 @@ fn describe_object<T: Table>(
 
         // Its foreign key has a warning.
         TableObject::DeleteAction { .. } => return None,
+        // This is the purpose of replica mode.
+        TableObject::DisabledTrigger { .. } => return None,
         // `lost_cascades` reports this, because it depends on the source database, which only records show.
         TableObject::DisabledAction { .. } => return None,
         // These are examined for every write mode, in `map::time_zone`.

@@ -19,6 +19,8 @@ pub enum TableObject {
     DisabledAction { name: String, child: String, is_on_delete: bool },
     /// A trigger that replica mode would turn off.
     Trigger { name: String, fix: Option<String> },
+    /// A trigger that replica mode has turned off. `fix` makes it fire in that mode.
+    DisabledTrigger { name: String, fix: Option<String> },
     /// A trigger that fires even in replica mode. `is_deliberate` says that its owner has asked for that.
     PersistentTrigger { name: String, fix: String, is_deliberate: bool },
     /// For lack of a privilege, the upsert of an existing row draws a number from a small sequence.

@@ -137,6 +137,16 @@ async fn a_trigger_that_changes_a_copy_is_refused<P: TestDatabase>() {
 
     pipeline.target_options = REPLICA.into();
     assert_eq!(pipeline.cli("check").await.code == 0, P::KIND != "mysql");
+    if P::KIND != "mysql" {
+        let before = pipeline.sink_lines.clone();
+        pipeline.sink_lines += "table.accept_in_copy = ['early']\n";
+        let unkept = refusal(&pipeline, "lists trigger early, but replica mode turns it off").await;
+        if let Some((_, sql)) = unkept.split_once("To keep both, run: ") {
+            pipeline.schema.execute(sql).await;
+            pipeline.cli("check").await.assert_success();
+        }
+        pipeline.sink_lines = before;
+    }
 
     pipeline.target_options.clear();
     pipeline.schema.execute(message.split_once("Run: ").unwrap().1).await;
