@@ -140,9 +140,9 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
         if let Some(foreign_key) = mapping.surroundings.delete_action.get() {
             let why = format!(
                 "this event changes a key, so its old row must be deleted, which would fire the ON DELETE \
-                 action of the foreign key {foreign_key}. Drop that action, or set replica = true in the \
-                 sink's target, which turns off foreign keys and triggers. The rows that refer to the old \
-                 key then keep it"
+                 action of the foreign key {foreign_key}. Drop that foreign key, or set replica = true in \
+                 the sink's target, which turns off foreign keys and triggers. The rows that refer to the \
+                 old key then keep it"
             );
             self.doubt(Reason::Ambiguous, &why);
         }

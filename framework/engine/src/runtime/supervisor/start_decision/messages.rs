@@ -53,7 +53,7 @@ impl StartGuard {
                 "{reason}, but another program has committed offsets in that group: {}. If the target has \
                  those records, set group to a new name and set start = \"group:{}\", which skips them. If \
                  it has none, set only group to a new name. Or, to write them all, which repeats any that \
-                 it has, run: {}",
+                 it has, run: {} --write-again",
                 listed(held.values().flat_map(|start| &start.foreign).map(at)).unwrap_or_default(),
                 self.group,
                 self.reset_to_earliest(held)
