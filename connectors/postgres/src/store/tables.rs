@@ -126,7 +126,12 @@ impl SqlStore for Postgres {
     }
 
     async fn run_ddl(tx: &mut Tx, script: &str) -> Result<(), String> {
-        tx.sql().execute(AssertSqlSafe(script)).await.map(drop).map_err(|error| error.to_string())
+        // The text of the driver's error ends with a line number in the server's source code.
+        let describe = |error: sqlx::Error| match error.as_database_error() {
+            Some(error) => error.message().to_owned(),
+            None => error.to_string(),
+        };
+        tx.sql().execute(AssertSqlSafe(script)).await.map(drop).map_err(describe)
     }
 
     async fn other_time_zone(&self) -> Result<Option<DatabaseZone>, Failure> {
