@@ -147,7 +147,7 @@ async fn a_reset_that_would_fire_triggers_again_needs_consent() {
 async fn a_reset_ignores_timestamp_triggers_and_hidden_ones_and_a_start_ignores_all() {
     let stamp = before_trigger::<Mysql>("stamp", "UPDATE", "t", "NEW.at = NOW()");
     let setup = format!(
-        "CREATE TABLE t (id int PRIMARY KEY, n int, at datetime); INSERT INTO t (id) VALUES (9); {stamp}"
+        "CREATE TABLE t (id int PRIMARY KEY, n int, at timestamp); INSERT INTO t (id) VALUES (9); {stamp}"
     );
     let mut pipeline = with_record::<Mysql>(&setup).await;
     pipeline.sink_lines = UPSERT.into();
