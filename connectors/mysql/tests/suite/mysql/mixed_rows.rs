@@ -36,7 +36,7 @@ async fn an_omitted_column_gets_its_default_or_keeps_its_value_on_mysql() {
             r#""a":null"#,
             r#""b":5"#,
             r#""next":9"#,
-            r#""changed":"2002-01-01T00:00:00""#,
+            r#""changed":"2002-01-01T00:00:00Z""#,
         ];
         let pad = "x".repeat(length);
         let firsts = if mode == "upsert" { vec![1, 601] } else { vec![1] };
