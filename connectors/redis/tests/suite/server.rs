@@ -97,7 +97,7 @@ async fn check_explains_the_persistence() {
             "during a rewrite or a snapshot can lose",
             false,
         ),
-        (&[], "aof-load-truncated is yes", true),
+        (&[], "appendfsync everysec", false),
         (&[("appendonly", "no"), ("save", "60 1")], "snapshots only", false),
         (&[("appendonly", "no")], "no persistence", true),
     ] {
@@ -116,6 +116,11 @@ async fn the_documented_permissions_suffice_and_check_names_a_missing_one() {
     let check = fixture.target.check().await.unwrap();
     assert!(check.problems.is_empty() && check.warnings.is_empty(), "{check:?}");
     fixture.run("ACL SETUSER app -config|get -acl|dryrun");
+    let check = fixture.target.check().await.unwrap();
+    assert!(check.warnings[0].contains("+acl|dryrun"), "{check:?}");
+
+    let rules = format!("{rules} -config|get -acl|dryrun -bgrewriteaof");
+    let fixture = Fixture::with_user(&rules, "[{ command = 'incrby', key = 'views:${value.k}' }]");
     let check = fixture.target.check().await.unwrap();
     assert!(
         check.warnings[0].contains("+config|get") && check.warnings[1].contains("+acl|dryrun"),

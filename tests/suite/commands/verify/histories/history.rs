@@ -267,7 +267,7 @@ impl<P: TestDatabase> History<P> {
         for table in ["kafka_offsets", "oncesink_topics", "oncesink_events", "oncesink_dead_letters"] {
             self.session.execute(&format!("DELETE FROM {table}")).await.unwrap();
         }
-        pipeline.sink_lines.insert_str(0, &format!("start = 'group:{group}'\n"));
+        pipeline.sink_lines.insert_str(0, &format!("start = 'group:{group}'\nmirror_offsets = false\n"));
         self.passed = self.produced.len();
         self.note(Feature::Takeover);
         self.run().await;
