@@ -46,8 +46,8 @@ impl<T: Table> Mapping<T> {
         let has_mysql_source = &self.surroundings.has_mysql_source;
         let Some(event) = event else { return !has_mysql_source.load(Ordering::Relaxed) };
 
-        let is_mysql = source_database(event) == Some(SourceDatabase::Mysql);
-        has_mysql_source.store(is_mysql, Ordering::Relaxed);
-        !is_mysql
+        let is_from_mysql = source_database(event) == Some(SourceDatabase::Mysql);
+        has_mysql_source.store(is_from_mysql, Ordering::Relaxed);
+        !is_from_mysql
     }
 }
