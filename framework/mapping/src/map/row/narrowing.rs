@@ -12,6 +12,9 @@ use crate::route::step::RowStep;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
 
+/// Columns with times, each with the nanoseconds that follow its last whole second.
+type Fractions = Vec<(usize, i64)>;
+
 impl<T: Table> Mapping<T> {
     /// Sets `exact_columns` and `keys_with_times`. The converters and the merge rules must be complete.
     pub(in crate::map) fn choose_exact_columns(&mut self) {
@@ -121,7 +124,7 @@ impl<'b> RowBuilder<'b> {
         &self,
         step: &RowStep<'_, 'b, T>,
         columns: &[usize],
-    ) -> Option<(Vec<u8>, Vec<(usize, i64)>)> {
+    ) -> Option<(Vec<u8>, Fractions)> {
         let mapping = step.mapping;
         let (mut key, mut fractions) = (Vec::new(), Vec::new());
 
