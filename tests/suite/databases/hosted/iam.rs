@@ -55,17 +55,18 @@ async fn a_token_is_sent_only_to_a_verified_server() {
     let ca = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&ca, authority.certificate()).unwrap();
     let token = format!("db:3306/?Action=connect&X-Amz-Security-Token={}", "%2F".repeat(500));
-    for (mode, is_verified) in [("VERIFY_IDENTITY", true), ("VERIFY_CA", true), ("REQUIRED", false)] {
+    for (mode, is_verified) in
+        [("VERIFY_IDENTITY", true), ("VERIFY_CA", true), ("REQUIRED", true), ("REQUIRED", false)]
+    {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let (address, identity) = (listener.local_addr().unwrap(), authority.issue("db", &["127.0.0.1"]));
         let (sender, received) = std::sync::mpsc::channel();
         std::thread::spawn(move || {
             sender.send(listener.incoming().find_map(|stream| ask_for_token(stream.unwrap(), &identity)))
         });
-        let path = ca.path().display();
-        let mut config = MysqlConfig::new(format!(
-            "mysql://app@{address}/shop?ssl-mode={mode}&ssl-ca={path}&connect-timeout=60"
-        ));
+        let file = if is_verified { format!("&ssl-ca={}", ca.path().display()) } else { String::new() };
+        let mut config =
+            MysqlConfig::new(format!("mysql://app@{address}/shop?ssl-mode={mode}{file}&connect-timeout=60"));
         config.password = Some(token.as_str().into());
         let failure = Mysql::new(config, "g").unwrap().connect().await.err().unwrap();
         let received = received.recv_timeout(TIMEOUT).expect(&failure.message).unwrap();

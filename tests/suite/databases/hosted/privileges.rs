@@ -52,7 +52,7 @@ async fn the_internal_tables_do_not_bypass_the_row_security_of_a_target() {
     run(&["run", "--until-end"]).await.assert_failure(3, "has row-level security, but");
     assert_eq!(pipeline.schema.count(&pipeline.topic).await, 3);
 
-    let statement = format!("table.sql = 'INSERT INTO {} (id) VALUES (:id)'\ntarget =", pipeline.topic);
+    let statement = format!("table.sql = 'INSERT INTO {} (seq) VALUES (:seq)'\ntarget =", pipeline.topic);
     let with_sql = pipeline.config().replace("target =", &statement);
     let checking = pipeline.command(&["check"]).file("oncesink.toml", &with_sql);
     command_output(checking.run(TIMEOUT).await).assert_failure(3, "has row-level security, but");
