@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use oncesink::handler::Consumer;
 use oncesink::mysql::SqlExecutor;
-use oncesink::sqlx::Executor;
+use oncesink::sqlx::{AssertSqlSafe, Executor};
 use oncesink_test_support::database::Session;
 use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::{Kafka, Record};
@@ -35,7 +35,7 @@ struct Event {
 }
 
 async fn on_own_driver(db: &mut SqlExecutor, event: Event) -> anyhow::Result<()> {
-    db.execute(format!("INSERT INTO own_driver (id) VALUES ({})", event.id).as_str()).await?;
+    db.execute(AssertSqlSafe(format!("INSERT INTO own_driver (id) VALUES ({})", event.id))).await?;
     Ok(())
 }
 

@@ -1,7 +1,7 @@
 //! The offsets, the dead letters and the outbox are the same as with oncesink's own driver.
 
 use oncesink::handler::Consumer;
-use oncesink::sqlx::{Executor, PgConnection};
+use oncesink::sqlx::{AssertSqlSafe, Executor, PgConnection};
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::{Launch, program};
 use oncesink_test_support::scrape::Http;
@@ -121,12 +121,12 @@ async fn any_driver_can_emit_events<A: Adapter>() {
 }
 
 async fn on_postgres(db: &mut PgConnection, steps: Vec<String>) -> anyhow::Result<()> {
-    db.execute(steps[0].as_str()).await?;
+    db.execute(AssertSqlSafe(steps[0].as_str())).await?;
     Ok(())
 }
 
 async fn on_mysql(db: &mut oncesink::mysql::SqlExecutor, steps: Vec<String>) -> anyhow::Result<()> {
-    db.execute(steps[0].as_str()).await?;
+    db.execute(AssertSqlSafe(steps[0].as_str())).await?;
     Ok(())
 }
 

@@ -3,7 +3,7 @@
 use oncesink::handler::driver::DriverStore;
 use oncesink::handler::{Consumer, ConsumerError, HandlerDatabase};
 use oncesink::mysql::SqlExecutor;
-use oncesink::sqlx::Executor;
+use oncesink::sqlx::{AssertSqlSafe, Executor};
 use oncesink_test_support::eventually_within;
 
 use crate::adapter::{Adapter, SqlxMysql, on};
@@ -154,7 +154,7 @@ async fn a_repeated_nested_transaction_works_beside_an_application<A: Adapter>()
 async fn a_repeated_nested_transaction_is_retried_on_our_own_driver() {
     async fn run_nested(db: &mut SqlExecutor, sql: &str) -> anyhow::Result<()> {
         let mut nested = db.begin().await?;
-        nested.execute(sql).await?;
+        nested.execute(AssertSqlSafe(sql)).await?;
         Ok(nested.commit().await?)
     }
 

@@ -2,7 +2,7 @@
 
 use oncesink::mysql::{Mysql, SqlExecutor};
 use oncesink::postgres::Postgres;
-use oncesink::sqlx::{Connection, Executor, PgConnection};
+use oncesink::sqlx::{AssertSqlSafe, Connection, Executor, PgConnection};
 
 macro_rules! own_driver {
     ($database:ident, $store:ty, $connection:ty) => {
@@ -17,23 +17,27 @@ macro_rules! own_driver {
 
             async fn run_nested(db: &mut $connection, sql: &str) -> anyhow::Result<()> {
                 let mut nested = db.begin().await?;
-                (&mut *nested).execute(sql).await?;
+                (&mut *nested).execute(AssertSqlSafe(sql)).await?;
                 Ok(nested.commit().await?)
             }
 
             async fn run_steps(db: &mut $connection, steps: Vec<String>) -> anyhow::Result<()> {
                 for step in steps {
                     match step.split_once(": ") {
-                        Some(("ignore", sql)) => drop(db.execute(sql).await),
+                        Some(("ignore", sql)) => drop(db.execute(AssertSqlSafe(sql)).await),
                         Some(("nested", sql)) => run_nested(db, sql).await?,
                         Some(("ignore nested", sql)) => drop(run_nested(db, sql).await),
-                        Some(("abandon", sql)) => drop(timeout(PATIENCE, db.execute(sql)).await),
-                        Some(("time out", sql)) => _ = timeout(PATIENCE, db.execute(sql)).await??,
+                        Some(("abandon", sql)) => {
+                            drop(timeout(PATIENCE, db.execute(AssertSqlSafe(sql))).await)
+                        }
+                        Some(("time out", sql)) => {
+                            _ = timeout(PATIENCE, db.execute(AssertSqlSafe(sql))).await??
+                        }
                         Some(("cancel", "begin")) => while !cancel(db.begin()).await {},
                         Some(("cancel", "commit")) => while !cancel(db.begin().await?.commit()).await {},
                         Some(("fail", "panic")) => panic!("on purpose"),
                         Some(("fail", _)) => bail!(reject("refused")),
-                        _ => _ = db.execute(&*step).await?,
+                        _ => _ = db.execute(AssertSqlSafe(&*step)).await?,
                     }
                 }
                 Ok(())
