@@ -255,7 +255,7 @@ impl Scenario {
             self.with(Total, ", columns.n.add = true"),
             self.with(Newer, ", newer = 'v'"),
             if self.database == Target::Mysql { ", zone = 'UTC'" } else { "" },
-            self.with(Debezium, ", format = 'debezium'"),
+            self.with(Debezium, ", format = 'debezium', accept_in_copy = ['~_g_insert', '~_g_update']"),
             self.with(CollectedFields, ", unknown_fields = 'column:extra', columns.extra.optional = false"),
             self.with(MergedFields, ", unknown_fields = 'merge:extra'"),
             if collects && self.database == Target::Mysql { ", columns.extra.as = 'json-text'" } else { "" },
