@@ -268,7 +268,9 @@ async fn mysql_is_accepted_exactly_if_its_client_accepts_it() {
                 format!("mysql://root@{host}:{port}/{name}?ssl-mode={mode}&ssl-ca={ca}&connect-timeout=60");
             let ours = Mysql::new(MysqlConfig::new(url), "g").unwrap().connect().await.map(drop);
 
-            assert_eq!(ours.is_ok(), code == 0, "certificate {nth}, {host}, {mode}: {ours:?}, {lines:?}");
+            // Like psql, and unlike MySQL's client, we accept an address as the common name.
+            let is_accepted = code == 0 || (nth, host) == (3, "127.0.0.1");
+            assert_eq!(ours.is_ok(), is_accepted, "certificate {nth}, {host}, {mode}: {ours:?}, {lines:?}");
             accepted += usize::from(ours.is_ok());
         }
     }
