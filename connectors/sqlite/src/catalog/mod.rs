@@ -22,8 +22,8 @@ use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, TypedValue, quote};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
-#[cfg(feature = "testing")]
 pub(crate) use delete_action::delete_action;
+#[cfg(feature = "testing")]
 pub(crate) use kind::NAMES;
 pub(crate) use kind::{ColumnType, DecimalBounds};
 pub(crate) use objects::read_objects;
