@@ -58,8 +58,8 @@ impl LagHistory {
     }
 }
 
-/// Returns the throughput at the last reading. It is not measured across a gap, a new partition, a rewind or a
-/// new epoch, so that the records that a reset passes over do not count.
+/// Returns the throughput at the last reading. It is not measured across a gap, a new partition, a rewind or
+/// a new epoch, so that the records that a reset passes over do not count.
 fn rate(readings: &[(i64, LagReading)]) -> Option<f64> {
     let ((now, last), earlier) = readings.split_last()?;
     let end = last.position?;

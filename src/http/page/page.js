@@ -3,8 +3,8 @@
 "use strict";
 
 const REQUEST_TIMEOUT_MS = 15000;
-// A small request shows that the process is alive, even while a snapshot takes long. Together, these two times
-// stay below five seconds.
+// A small request shows that the process is alive, even while a snapshot takes long. Together, these two
+// times stay below five seconds.
 const HEARTBEAT_INTERVAL_MS = 1000;
 const HEARTBEAT_TIMEOUT_MS = 3000;
 const NO_ANSWER = "The process does not answer.";
@@ -69,7 +69,8 @@ function patchChildren(parent, next) {
   }
 }
 
-// Returns a function that finds this node after an update, or the one that has taken its place under the same key.
+// Returns a function that finds this node after an update, or the one that has taken its place under the same
+// key.
 function bookmark(node) {
   if (!main.contains(node)) return () => null;
 
@@ -90,7 +91,8 @@ function bookmark(node) {
   };
 }
 
-// Applies an update. The browser drops the focus and the selection of a node that moves, so they are restored.
+// Applies an update. The browser drops the focus and the selection of a node that moves, so they are
+// restored.
 function update(next) {
   const selection = getSelection();
   const { anchorOffset, focusOffset } = selection;

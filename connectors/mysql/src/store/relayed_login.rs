@@ -1,9 +1,9 @@
 //! Logs in over a TLS connection of which the driver does not know.
 //!
 //! The driver and the server exchange their packets as usual, with two exceptions. The driver's first packet
-//! waits until the server has been verified. And where a server expects the plain password over TLS, the driver
-//! would ask for an RSA key, so we send the password instead. The driver continues from the sequence number of
-//! each packet that it receives, so it does not notice the packets in between.
+//! waits until the server has been verified. And where a server expects the plain password over TLS, the
+//! driver would ask for an RSA key, so we send the password instead. The driver continues from the sequence
+//! number of each packet that it receives, so it does not notice the packets in between.
 
 use std::io;
 

@@ -1,8 +1,9 @@
-//! Finds the roles that can change our tables or read the records in them, although nobody chose them for these
-//! tables. Those are PUBLIC, the roles of default privileges, and the roles of Supabase's public API.
+//! Finds the roles that can change our tables or read the records in them, although nobody chose them for
+//! these tables. Those are PUBLIC, the roles of default privileges, and the roles of Supabase's public API.
 //!
-//! This is a warning. It stops the sink if row-level security keeps such a role out of a target table, because
-//! the role could read the same records among the dead letters, or have them skipped or written twice.
+//! This is a warning. It stops the sink if row-level security keeps such a role out of a target table,
+//! because the role could read the same records among the dead letters, or have them skipped or written
+//! twice.
 
 use oncesink_engine::Failure;
 use oncesink_sql::internal::offsets::OwnTableNames;
@@ -13,11 +14,11 @@ use super::control_transaction::ControlTransaction;
 use super::{Tx, unnamed};
 use crate::catalog::Table;
 
-/// Lists each such role with its tables. Our view counts too, because rows can be deleted through it. The columns
-/// of dead letters that monitoring needs do not count.
+/// Lists each such role with its tables. Our view counts too, because rows can be deleted through it. The
+/// columns of dead letters that monitoring needs do not count.
 ///
-/// If `$3` is a target table, only the roles that are subject to its policies count. The relay's tables then do
-/// not, because applications must write the outbox. Nor does the view if its table has row-level security.
+/// If `$3` is a target table, only the roles that are subject to its policies count. The relay's tables then
+/// do not, because applications must write the outbox. Nor does the view if its table has row-level security.
 const EXPOSED: &str = r"
     SELECT COALESCE(quote_ident(r.rolname), 'PUBLIC'), string_agg(DISTINCT format('%I.%I', n.nspname, c.relname), ', ')
     FROM pg_catalog.pg_class AS c

@@ -77,7 +77,8 @@ pub(super) fn servers_in_mode(
     options.collect()
 }
 
-/// Returns the address in `hostaddr` or `PGHOSTADDR`, to which the driver connects without resolving the host.
+/// Returns the address in `hostaddr` or `PGHOSTADDR`, to which the driver connects without resolving the
+/// host.
 pub(super) fn host_address(options: &PgConnectOptions) -> Option<IpAddr> {
     driver_parameter(options, "hostaddr")?.parse().ok()
 }

@@ -148,7 +148,8 @@ pub(super) async fn advance(tx: &mut Tx, group: &str, steps: &[Step]) -> Result<
         sqlx::query(AssertSqlSafe(statement)).bind(group).bind(wanted).fetch_all(tx.sql()).await.map_err(
             |error| {
                 let mut failure = Failure::from(error);
-                // We have held the write lock since BEGIN, so whatever still blocks us affects all partitions.
+                // We have held the write lock since BEGIN, so whatever still blocks us affects all
+                // partitions.
                 if is_busy(&failure) {
                     failure.class = Class::SickObject;
                 }

@@ -138,19 +138,19 @@ impl SqlDialect {
     }
 
     fn writes_of_command(&self, items: &[Item<'_>]) -> Vec<WrittenTable> {
-        let Some((verb, rest)) = items.split_first() else { return Vec::new() };
+        let Some((keyword, rest)) = items.split_first() else { return Vec::new() };
         let rest = without_modifiers(rest);
 
         // A condition reads the rows that it selects.
         let reads = rest.iter().any(|item| item.is("where")).then_some(SqlCommand::Select);
         let reading = |command| Vec::from_iter(reads.into_iter().chain([command]));
 
-        if verb.is("update") {
+        if keyword.is("update") {
             self.updated_tables(rest, &reading(SqlCommand::Update))
-        } else if verb.is("delete") {
+        } else if keyword.is("delete") {
             self.deleted_tables(rest, &reading(SqlCommand::Delete))
-        } else if verb.is_any(&["insert", "replace", "merge"]) {
-            let commands = Vec::from_iter(verb.is("insert").then_some(SqlCommand::Insert));
+        } else if keyword.is_any(&["insert", "replace", "merge"]) {
+            let commands = Vec::from_iter(keyword.is("insert").then_some(SqlCommand::Insert));
             let table = self.reference(without(rest, "into"));
             Vec::from_iter(table.and_then(|table| table.written(&commands, Vec::new())))
         } else {

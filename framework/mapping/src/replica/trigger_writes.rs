@@ -4,12 +4,12 @@
 use crate::dialect::SqlDialect;
 use crate::dialect::tokens::is_name_char;
 
-const VERBS: [&str; 6] = ["insert", "replace", "merge", "update", "delete", "truncate"];
+const WRITE_KEYWORDS: [&str; 6] = ["insert", "replace", "merge", "update", "delete", "truncate"];
 
-/// The words after which a verb does not begin a statement, as in `FOR UPDATE` and `INSERT OR REPLACE`.
+/// The words after which such a keyword begins no statement, as in `FOR UPDATE` and `INSERT OR REPLACE`.
 const CONTINUED: [&str; 5] = ["for", "do", "key", "or", "."];
 
-/// The words that can stand between a verb and its table.
+/// The words that can stand between such a keyword and its table.
 const MODIFIERS: [&str; 14] = [
     "into",
     "from",
@@ -34,7 +34,7 @@ pub(super) fn written_tables(dialect: &SqlDialect, code: &[String]) -> Vec<Strin
 
     for (at, word) in words.iter().enumerate() {
         let (before, after) = (&words[..at], &words[at + 1..]);
-        if VERBS.contains(word) && !before.last().is_some_and(|last| CONTINUED.contains(last)) {
+        if WRITE_KEYWORDS.contains(word) && !before.last().is_some_and(|last| CONTINUED.contains(last)) {
             tables.extend(target(word, after));
         }
 
@@ -46,10 +46,10 @@ pub(super) fn written_tables(dialect: &SqlDialect, code: &[String]) -> Vec<Strin
     tables
 }
 
-/// Returns the table that follows a verb.
-fn target(verb: &str, mut words: &[&str]) -> Option<String> {
+/// Returns the table that follows the first keyword of a statement.
+fn target(keyword: &str, mut words: &[&str]) -> Option<String> {
     // MySQL can begin with an alias, as in `DELETE o FROM orders o JOIN ...`.
-    if let ("delete", [alias, "from", rest @ ..]) = (verb, words)
+    if let ("delete", [alias, "from", rest @ ..]) = (keyword, words)
         && let Some(at) = rest.iter().take_while(|word| **word != ";").position(|word| word == alias)
         && at > 0
         && !["join", ","].contains(&rest[at - 1])

@@ -1,5 +1,5 @@
-//! [`RecordRouter`], which decodes a record and finds the table mappings that take it. [`super::topic`] defines
-//! the terms.
+//! [`RecordRouter`], which decodes a record and finds the table mappings that take it. [`super::topic`]
+//! defines the terms.
 //!
 //! A record can hold several values, as an array `[{..}, {..}]` or as concatenated objects `{..}{..}`. Each
 //! of them is routed separately.

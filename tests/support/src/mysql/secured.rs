@@ -35,7 +35,8 @@ impl SecuredMysql {
         Self { server, folder }
     }
 
-    /// Adds an authority for the next [`Self::set_identity`]. MySQL loads only a certificate that it can verify.
+    /// Adds an authority for the next [`Self::set_identity`]. MySQL loads only a certificate that it can
+    /// verify.
     pub fn trust(&self, authority: &Authority) {
         let path = self.folder.path().join("ca.pem");
         let trusted = fs::read_to_string(&path).expect("reading a certificate");

@@ -2,8 +2,8 @@
 //!
 //! sqlx reads only the first certificate of such a file, trusts the system's authorities as well, and accepts
 //! no connection that somebody else has made. We therefore make the TLS connection ourselves, as an
-//! [`UnverifiedServer`]. The driver connects to a [`DriverSocket`] without TLS, and a task [relays](relay) the
-//! bytes between the two.
+//! [`UnverifiedServer`]. The driver connects to a [`DriverSocket`] without TLS, and a task [relays](relay)
+//! the bytes between the two.
 //!
 //! Invariant: nothing that is derived from a password reaches a server before it has been verified.
 

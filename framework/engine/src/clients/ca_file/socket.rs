@@ -46,8 +46,8 @@ impl DriverSocket {
         &self.directory
     }
 
-    /// Runs `login`, in which the driver connects to this socket. `serve` gets the other end of that connection,
-    /// and continues in a task of its own once the driver has logged in.
+    /// Runs `login`, in which the driver connects to this socket. `serve` gets the other end of that
+    /// connection, and continues in a task of its own once the driver has logged in.
     pub async fn connect<C, Serving>(
         self,
         login: impl Future<Output = Result<C, sqlx::Error>>,

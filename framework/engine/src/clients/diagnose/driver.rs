@@ -27,7 +27,8 @@ pub fn flaw(files: &TlsFiles, keys: &TlsOptionNames) -> Option<String> {
     files.flaw(keys).map(|flaw| format!("{flaw}. Fix this in the target's url"))
 }
 
-/// Describes whom a client trusts if it verifies only the CA. `mode` is the setting that verifies the name too.
+/// Describes whom a client trusts if it verifies only the CA. `mode` is the setting that verifies the name
+/// too.
 pub fn unverified_name(files: &TlsFiles, keys: &TlsOptionNames, mode: &str) -> String {
     let accepted = match files.ca {
         Some(_) => format!("any certificate from a CA in {}", keys.ca),
