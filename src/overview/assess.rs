@@ -244,6 +244,7 @@ fn sink(
         flow,
         outbox,
         pauses,
+        new_fields: stored.new_fields.clone(),
         partitions,
     }
 }

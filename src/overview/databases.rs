@@ -10,6 +10,7 @@ use oncesink::config::SinkSection;
 use oncesink::internal::observer::{OffsetsSnapshot, PlainOffsetRow, StoreObserver, USE_A_VIEW};
 use oncesink::internal::store::pauses::Pauses;
 use oncesink::internal::store::{StoredSinkName, StoredState};
+use oncesink::internal::unknown_fields::RecentField;
 use oncesink::relay::{Backlog, LEDGER_PREFIX};
 use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::{Failure, TopicPartition};
@@ -41,6 +42,7 @@ pub(super) struct StoredGroupState {
     /// The id of the Kafka cluster that each stored offset belongs to.
     pub(super) clusters: BTreeMap<TopicPartition, String>,
     pub(super) pauses: Pauses,
+    pub(super) new_fields: Vec<RecentField>,
     /// Whether it is known to be the only sink in its configuration file.
     pub(super) is_only_sink: bool,
     /// Whether this process has a configuration file with sinks, but none of them has this group.
@@ -157,6 +159,7 @@ impl OffsetsSource {
             stored.recorded = snapshot.recorded.remove(&group).unwrap_or_default();
             stored.clusters = snapshot.clusters.remove(&group).unwrap_or_default();
             stored.pauses = snapshot.pauses.remove(&group).unwrap_or_default();
+            stored.new_fields = snapshot.new_fields.remove(&group).unwrap_or_default();
             stored.group = group;
             stored.target.clone_from(&connection.target);
             stored.is_of_other_file =

@@ -151,6 +151,10 @@ async fn read_store(
         Some(controls) => controls.pauses().await.map_err(|failure| sink_error(sink, failure))?,
         None => Pauses::default(),
     };
+    let new_fields = match &controls {
+        Some(controls) => controls.new_fields().await.map_err(|failure| sink_error(sink, failure))?,
+        None => Vec::new(),
+    };
 
     let topics = Topics::parse(&sink.topics).map_err(CliError::configuration)?;
     let mut names = BTreeSet::from_iter(rows.iter().map(|row| Arc::clone(&row.place.topic)));
@@ -175,6 +179,7 @@ async fn read_store(
         recorded: recorded.collect(),
         clusters: clusters.collect(),
         pauses,
+        new_fields,
         is_only_sink: context.config.sinks.len() == 1,
         lacks_controls: controls.is_none(),
         ..StoredGroupState::default()

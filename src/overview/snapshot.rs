@@ -2,6 +2,7 @@
 //!
 //! The JSON is documented in `docs/operations/status-page.md`. Members may be added, but not changed.
 
+use oncesink::internal::unknown_fields::RecentField;
 use serde::{Deserialize, Serialize};
 
 use crate::commands::shared::cluster::StoredTopicStatus;
@@ -169,6 +170,9 @@ pub(crate) struct SinkStatus {
     pub(crate) flow: LagAndThroughput,
     pub(crate) outbox: Option<OutboxStatus>,
     pub(crate) pauses: Vec<TopicOrSinkPause>,
+    /// The fields without a column that first occurred in the last seven days, the oldest first.
+    #[serde(default)]
+    pub(crate) new_fields: Vec<RecentField>,
     /// The partitions that need attention come first.
     pub(crate) partitions: Vec<PartitionStatus>,
 }

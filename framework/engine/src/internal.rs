@@ -154,3 +154,10 @@ pub mod tables {
         TableWarning, TargetTable, target_tables,
     };
 }
+
+pub mod unknown_fields {
+    pub use crate::model::store::events::{FieldOutcome, NewField};
+    pub use crate::model::unknown_fields::{
+        FieldNames, NAMES_MAX, RecentField, TopicField, UnknownFieldCounts,
+    };
+}

@@ -122,6 +122,16 @@ macro_rules! connector_tests {
                     assert!(per_record <= limit + BUFFER_GROWTH && (limit == 0.0 || per_record >= 1.0), "{per_record} for a record of {options}");
                 }
             }
+
+            #[test]
+            fn counting_ignored_fields_does_not_allocate() {
+                let options = section(&json!({"unknown_fields": "ignore"}));
+                let sink = $connector::internal::of_every_type(options, TOPIC).unwrap();
+                let record = |n: usize| (None, Some(order($types, n).replacen('{', r#"{"new":1,"newer":[2],"#, 1)));
+
+                let per_record = allocations_per_record(record, |batch| drop(sink.encode(batch).unwrap()));
+                assert!(per_record <= BUFFER_GROWTH, "{per_record} for a record");
+            }
         }
     };
 }

@@ -3,9 +3,12 @@
 //! If Kafka does not answer, the stored offsets are still shown. If one store does not answer, the other
 //! sinks are still shown.
 
+use std::collections::HashMap;
+
 use oncesink::TopicPartition;
 use oncesink::config::SinkSection;
 use oncesink::internal::store::StoredState;
+use oncesink::internal::unknown_fields::RecentField;
 use serde::Serialize;
 
 use crate::commands::shared::cluster::StoredTopicStatus;
@@ -36,6 +39,9 @@ pub(super) struct PartitionStatusLine {
     pub(super) owner_epoch: Option<i64>,
     pub(super) updated_at_ms: Option<i64>,
     pub(super) new_dead_letters: i64,
+    /// The new fields of the topic. Only its first partition has them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) new_fields: Vec<RecentField>,
     pub(super) effective_state: PartitionState,
     pub(super) effective_reason: Option<String>,
     pub(super) flowing: bool,
@@ -68,6 +74,7 @@ impl PartitionStatusLine {
             owner_epoch: partition.owner_epoch,
             updated_at_ms: partition.updated_at_ms,
             new_dead_letters: partition.new_dead_letters,
+            new_fields: Vec::new(),
             effective_state: partition.state,
             effective_reason: partition.state_reason,
             flowing: partition.state.is_flowing(),
@@ -275,11 +282,19 @@ impl StatusReport {
     pub(super) fn add_sink(&mut self, sink: &SinkStatus, problems: &[StatusProblem]) {
         let mut partitions = Vec::from_iter(&sink.partitions);
         partitions.sort_by_key(|partition| (&partition.topic, partition.partition));
+
+        let mut new_fields = HashMap::<&str, Vec<RecentField>>::new();
+        for field in &sink.new_fields {
+            new_fields.entry(&field.topic).or_default().push(field.clone());
+        }
+
         for partition in partitions {
             if partition.is_row_deleted {
                 self.obstacles.push(SinkProblem::without_row(sink, partition));
             } else {
-                self.lines.push(PartitionStatusLine::new(sink, partition));
+                let new_fields = new_fields.remove(partition.topic.as_str()).unwrap_or_default();
+                self.lines
+                    .push(PartitionStatusLine { new_fields, ..PartitionStatusLine::new(sink, partition) });
             }
         }
         self.problems

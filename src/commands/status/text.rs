@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use oncesink::command_hints;
+use oncesink::internal::names;
+use oncesink::internal::unknown_fields::RecentField;
 
 use super::report::{PartitionStatusLine, SinkProblem, StatusReport};
 use crate::commands::with_sink;
@@ -37,6 +39,7 @@ pub(super) fn render(report: &StatusReport, terminal: Terminal) -> String {
         ));
     }
     notes.extend(dead_letters(&report.lines));
+    notes.extend(report.lines.iter().flat_map(new_fields));
     notes.extend(report.outboxes.iter().map(ToString::to_string));
 
     let notes = Vec::from_iter(notes.iter().flat_map(|note| note.lines()).map(escaped));
@@ -166,6 +169,28 @@ fn dead_letters(lines: &[PartitionStatusLine]) -> Vec<String> {
         let count = counted(count, "new dead letter");
         let list = oncesink::command_hints::command(format_args!("dead-letters list {sink}"));
         with_sink(sink, topic, &format!("{topic}: {count}, see: {list}"))
+    });
+    notes.collect()
+}
+
+/// Returns a note for each table and outcome of a topic's new fields.
+fn new_fields(line: &PartitionStatusLine) -> Vec<String> {
+    let mut groups = BTreeMap::<_, Vec<String>>::new();
+    for RecentField { new, .. } in &line.new_fields {
+        groups.entry((&new.table, new.outcome)).or_default().push(names::field(&new.field));
+    }
+
+    let notes = groups.into_iter().map(|((table, outcome), fields)| {
+        let note = format!(
+            "{}: {} in the last {} days (table {}, {}): {}",
+            line.topic,
+            counted(fields.len(), "new field"),
+            RecentField::DAYS,
+            escaped(table),
+            outcome.label(),
+            fields.join(", ")
+        );
+        with_sink(&line.sink, &line.topic, &note)
     });
     notes.collect()
 }

@@ -1,6 +1,8 @@
 //! The stored form of events, and the manual's statement for pruning them.
 
-use oncesink::internal::store::events::{Event, EventKind, EventPurpose, TableAccess, TableKeys};
+use oncesink::internal::store::events::{
+    Event, EventKind, EventPurpose, FieldOutcome, NewField, TableAccess, TableKeys,
+};
 use oncesink::position::Interval;
 use oncesink_test_support::kafka::Record;
 
@@ -67,6 +69,11 @@ fn stored_texts_are_printed_and_parsed_unchanged() {
             "table_keys",
             r#"{"table":"s.t","inferred":["id"],"replaced":["nr"],"named":[["a","b"]]}"#,
             Event::TableKeys(keys),
+        ),
+        (
+            "new_field",
+            r#"{"table":"s.t","field":"a.\"\u00e4\ud83d\ude00","outcome":"collected"}"#,
+            Event::NewField(NewField::new("s.t".into(), "a.\"ä😀", FieldOutcome::Collected)),
         ),
     ];
     for (kind, reason, event) in cases {

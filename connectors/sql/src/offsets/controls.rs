@@ -11,13 +11,24 @@ use oncesink_engine::internal::store::controls::{
 use oncesink_engine::internal::store::copies::OriginalOffsets;
 use oncesink_engine::internal::store::events::EventKind;
 use oncesink_engine::internal::store::pauses::{PauseScope, Pauses};
+use oncesink_engine::internal::unknown_fields::RecentField;
 use oncesink_engine::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
 use oncesink_engine::{Failure, TopicPartition};
 
+use super::summary::EventSummary;
 use super::{EventQuery, SqlStore, copies, operator, pause, recent_events};
 
 /// Implements the pause, resume and event operations for a store with SQL tables.
 pub struct SqlOperatorControls<'s, S>(pub &'s S);
+
+impl<S: SqlStore> SqlOperatorControls<'_, S> {
+    async fn summary(&self) -> Result<EventSummary, Failure> {
+        let mut transaction = self.0.begin_read().await?;
+        let events = self.0.summaries().events(&mut transaction, Some(self.0.group())).await?;
+        self.0.finish(transaction).await?;
+        Ok(events)
+    }
+}
 
 #[async_trait]
 impl<S: SqlStore> DeadLetterRangeSource for SqlOperatorControls<'_, S> {
@@ -45,11 +56,12 @@ impl<S: SqlStore> OperatorControls for SqlOperatorControls<'_, S> {
         recent_events(self.0, filter, limit).await
     }
 
+    async fn new_fields(&self) -> Result<Vec<RecentField>, Failure> {
+        Ok(self.summary().await?.new_fields.into_values().next().unwrap_or_default())
+    }
+
     async fn pauses(&self) -> Result<Pauses, Failure> {
-        let mut transaction = self.0.begin_read().await?;
-        let events = self.0.summaries().events(&mut transaction, Some(self.0.group())).await?;
-        self.0.finish(transaction).await?;
-        Ok(events.pauses.into_values().next().unwrap_or_default())
+        Ok(self.summary().await?.pauses.into_values().next().unwrap_or_default())
     }
 
     async fn pause(

@@ -141,7 +141,8 @@ pub(super) async fn recent_events<S: SqlStore>(
     rows.iter().map(event).collect()
 }
 
-/// Does the same as [`recent_events`] for a range of IDs, in an open transaction.
+/// Does the same as [`recent_events`] for a range of IDs, in an open transaction. It leaves out new fields,
+/// because a single record can have enough of them to displace all other events.
 pub(super) async fn recent_events_in<T: SqlTransaction>(
     transaction: &mut T,
     group: Option<&str>,
@@ -149,8 +150,10 @@ pub(super) async fn recent_events_in<T: SqlTransaction>(
     limit: usize,
 ) -> Result<Vec<StoredEvent>, Failure> {
     let filter = EventFilter::of_group(group);
-    let (statement, values) =
-        select(&T::DIALECT, &filter, &ids.conditions(), &format!("id DESC LIMIT {limit}"));
+    let mut conditions = ids.conditions();
+    conditions.push(format!("e.kind <> '{}'", EventKind::NewField.name()));
+
+    let (statement, values) = select(&T::DIALECT, &filter, &conditions, &format!("id DESC LIMIT {limit}"));
     transaction.fetch(&statement, &values).await?.iter().map(event).collect()
 }
 

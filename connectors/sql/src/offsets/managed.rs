@@ -10,12 +10,13 @@ use oncesink_engine::internal::store::events::{EventKind, TableAccess, TableKeys
 use oncesink_engine::internal::tables::{
     GroupTargetTable, OtherGroupOffset, RecordedKeys, TableOwners, TargetTable,
 };
+use oncesink_engine::internal::unknown_fields::TopicField;
 use oncesink_engine::position::Interval;
 use oncesink_engine::tables::{Managed, TableAlteration, Tables};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::{EventQuery, write_event};
-use super::{Session, SqlStore, SqlTransaction, keys, table_owners};
+use super::{Session, SqlStore, SqlTransaction, keys, new_fields, table_owners};
 
 /// The lock timeout for DDL. It is short, because all other users of the table queue up behind a waiting
 /// ALTER TABLE.
@@ -109,6 +110,10 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
 
     async fn record_keys(&self, keys: Vec<(String, TableKeys)>) -> Result<(), Failure> {
         keys::record(self.0, keys).await
+    }
+
+    async fn record_new_fields(&self, fields: &[TopicField]) -> Result<(), Failure> {
+        new_fields::record(self.0, fields).await
     }
 
     async fn record_owners(&self, tables: &[GroupTargetTable]) -> Result<(), Failure> {

@@ -11,10 +11,11 @@ use std::time::{Duration, Instant};
 use oncesink_engine::internal::observer::EVENTS;
 use oncesink_engine::internal::store::controls::StoredEvent;
 use oncesink_engine::internal::store::pauses::Pauses;
+use oncesink_engine::internal::unknown_fields::RecentField;
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::{self, IdRange};
-use super::{QueryParameter, ResultRow, SqlTransaction, pause};
+use super::{QueryParameter, ResultRow, SqlTransaction, new_fields, pause};
 
 /// Each poll reads this many of the latest events, because an event can commit after one with a higher ID.
 const UNSETTLED_EVENTS: usize = 1000;
@@ -52,7 +53,9 @@ pub(super) struct EventSummary {
     pub(super) pauses: BTreeMap<String, Pauses>,
     /// The latest failed claim of each group's partition, unless its row has been written since.
     pub(super) blocked: HashMap<(String, TopicPartition), events::LoggedEvent>,
-    /// The latest events, the newest first.
+    /// The new fields of each consumer group, the oldest first.
+    pub(super) new_fields: BTreeMap<String, Vec<RecentField>>,
+    /// The latest other events, the newest first.
     pub(super) recent: Vec<StoredEvent>,
 }
 
@@ -126,6 +129,7 @@ impl EventSummary {
         self.last_id = last_id;
 
         pause::add_pauses(transaction, group, ids, &mut self.pauses).await?;
+        new_fields::update_recent(transaction, group, ids, &mut self.new_fields).await?;
 
         for logged in events::failed_claims(transaction, group, ids).await? {
             self.blocked.insert((logged.group.clone(), logged.place.clone()), logged);

@@ -40,6 +40,7 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Offse
         survey.clusters = status.clusters;
         survey.dead_letters = count_by_topic(&status.letters);
         survey.pauses = status.events.pauses;
+        survey.new_fields = status.events.new_fields;
         survey.events = status.events.recent;
         survey.events.retain(|event| {
             EventKind::parse(&event.kind).is_none_or(|kind| kind.purpose() != EventPurpose::Bookkeeping)

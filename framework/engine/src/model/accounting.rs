@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use crate::model::batch::Batch;
 use crate::model::settings::OnBadRecord;
+use crate::model::unknown_fields::UnknownFieldCounts;
 
 /// The number of records that were written, skipped, collapsed or deleted a row.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -50,6 +51,7 @@ pub struct Written {
     all: usize,
     topics: BTreeMap<Arc<str>, Counts>,
     rows: BTreeMap<Arc<str>, usize>,
+    unknown_fields: BTreeMap<Arc<str>, UnknownFieldCounts>,
 }
 
 /// Compares only the record counts, because not every sink reports its row counts.
@@ -72,6 +74,7 @@ pub struct TopicCounts {
     pub(crate) skipped_bad: usize,
     /// The number of dead letters for each reason code.
     pub(crate) dead_lettered: BTreeMap<&'static str, usize>,
+    pub(crate) unknown_fields: UnknownFieldCounts,
 }
 
 impl TopicCounts {
@@ -84,6 +87,7 @@ impl TopicCounts {
             skipped_bad: 0,
             counts: Counts::default(),
             dead_lettered: BTreeMap::new(),
+            unknown_fields: UnknownFieldCounts::default(),
         }
     }
 
@@ -119,7 +123,7 @@ fn opened(batch: &Batch, policy: OnBadRecord) -> BTreeMap<Arc<str>, TopicCounts>
 impl Written {
     /// Reports that all records of the batch became rows. `records` is their number.
     pub const fn records(records: usize) -> Self {
-        Self { all: records, topics: BTreeMap::new(), rows: BTreeMap::new() }
+        Self { all: records, topics: BTreeMap::new(), rows: BTreeMap::new(), unknown_fields: BTreeMap::new() }
     }
 
     /// Returns the counts of a topic for updating. For example, `written.topic(record.topic()).records += 1`
@@ -134,6 +138,14 @@ impl Written {
     /// this call, each written or collapsed record counts as one row.
     pub fn add_rows(&mut self, topic: &Arc<str>, rows: usize) {
         *self.rows.entry(Arc::clone(topic)).or_default() += rows;
+    }
+
+    /// Reports the fields of a topic's records that had no column.
+    #[doc(hidden)]
+    pub fn add_unknown_fields(&mut self, topic: &Arc<str>, fields: &UnknownFieldCounts) {
+        if *fields != UnknownFieldCounts::default() {
+            self.unknown_fields.entry(Arc::clone(topic)).or_default().add(fields);
+        }
     }
 
     /// Returns the sum of the counts of all topics.
@@ -173,6 +185,7 @@ impl Written {
                 topic_counts.counts.add(&counts);
                 topic_counts.rows =
                     self.rows.get(topic).copied().unwrap_or(counts.records + counts.collapsed);
+                topic_counts.unknown_fields = self.unknown_fields.get(topic).cloned().unwrap_or_default();
             }
         }
         if !whole && self.all > 0 {

@@ -23,6 +23,7 @@ use crate::model::position::{Interval, after};
 use crate::model::record::{Headers, Record, TopicPartition};
 use crate::model::schemas::SchemaLookups;
 use crate::model::settings::OnBadRecord;
+use crate::model::unknown_fields::TopicField;
 
 /// A range of bytes in a slice's arena.
 #[derive(Clone, Copy, Debug)]
@@ -352,6 +353,8 @@ pub struct Batch {
     suspected: bool,
     /// The work that the last successful write has registered.
     after_commit: Mutex<Vec<AfterCommit>>,
+    /// The columns that were added for these records, until the writer has reported them.
+    pub(crate) added_columns: Vec<TopicField>,
 }
 
 impl Batch {
@@ -364,6 +367,7 @@ impl Batch {
             last_encoding: None,
             suspected: false,
             after_commit: Mutex::default(),
+            added_columns: Vec::new(),
         }
     }
 

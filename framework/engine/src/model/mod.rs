@@ -23,3 +23,4 @@ pub mod store;
 pub(crate) mod suspicion;
 pub mod tables;
 pub(crate) mod topics;
+pub(crate) mod unknown_fields;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
+use crate::model::store::events::NewField;
 use crate::util::names;
 
 /// The result of comparing a sample of a topic's records with the field paths in the configuration.
@@ -23,6 +24,10 @@ pub struct Account {
     pub fields: Option<(usize, usize)>,
     /// The column that keeps the fields that have no column of their own.
     pub unknown_fields_column: Option<String>,
+    /// The columns that a [foreseen](crate::tables::Foreseen) sink has gained for the topic, each with the
+    /// statements that add it.
+    #[doc(hidden)]
+    pub added_columns: Vec<(String, NewField)>,
     /// Whether any table mapping has `when` or `delete_when`.
     pub has_conditions: bool,
     /// The table mappings whose `when` filter matches none of the records.

@@ -18,6 +18,7 @@ use crate::model::recorded_keys::RecordedKeys;
 use crate::model::sink::Sink;
 use crate::model::store::events::{EventKind, TableAccess, TableKeys};
 use crate::model::store::{Store, StoredIdentity};
+use crate::model::unknown_fields::TopicField;
 use crate::{Class, Failure, command_hints};
 
 /// The kind of the event that records which connector a consumer group uses.
@@ -142,6 +143,13 @@ pub trait Tables: Send + Sync {
     #[doc(hidden)]
     async fn record_keys(&self, keys: Vec<(String, TableKeys)>) -> Result<(), Failure> {
         let _ = keys;
+        Ok(())
+    }
+
+    /// Records each field whose name this group has not recorded for its table, up to the limit for a table.
+    #[doc(hidden)]
+    async fn record_new_fields(&self, fields: &[TopicField]) -> Result<(), Failure> {
+        let _ = fields;
         Ok(())
     }
 
@@ -345,6 +353,8 @@ pub(crate) struct TablePreparation {
     /// The tables in use, as read before the sink was opened. A table that another process has created since
     /// then is therefore not mistaken for a dropped one.
     in_use: Vec<(String, String)>,
+    /// The columns that were added. The caller reports them.
+    pub(crate) added_columns: Vec<TopicField>,
 }
 
 impl TablePreparation {
@@ -384,6 +394,9 @@ impl TablePreparation {
             if let (Ok(()), Some(warning)) = (&outcome, sink.alteration_warning(&alteration)) {
                 tracing::warn!("{warning}");
             }
+            if outcome.is_ok() && !alteration.creates {
+                self.added_columns.extend(added_columns::<S, K>(&sink, managed, &alteration));
+            }
             if self.tried.insert((alteration, outcome)).1.is_err() {
                 break;
             }
@@ -405,6 +418,23 @@ impl TablePreparation {
         }
         Ok(none_dropped(managed, &self.in_use).is_ok())
     }
+}
+
+/// Returns the columns that an alteration adds. `foreseen` is the sink as it is after all alterations.
+fn added_columns<S: Store, K: Sink<S>>(
+    foreseen: &K,
+    managed: &[Managed],
+    alteration: &TableAlteration,
+) -> Vec<TopicField> {
+    let topics = managed.iter().filter(|one| one.table == alteration.table).map(|one| one.topic.as_str());
+
+    let mut added = Vec::new();
+    for topic in BTreeSet::from_iter(topics) {
+        let columns = foreseen.account(topic, &[]).unwrap_or_default().added_columns.into_iter();
+        let own = columns.filter(|(sql, _)| *sql == alteration.sql);
+        added.extend(own.map(|(_, column)| (Arc::from(topic), column)));
+    }
+    added
 }
 
 /// Returns whether a problem with a table lasts until an operator acts. The standard SQLSTATE classes 42 and 3F

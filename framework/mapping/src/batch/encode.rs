@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
+use oncesink_engine::internal::unknown_fields::NewField;
 use oncesink_engine::{BadRecord, Batch, Class, Failure, Reason, SinkError, Written};
 
 use super::changes::{Changes, RecordPosition};
@@ -38,6 +39,8 @@ pub struct TopicMappings<T> {
     pub(crate) leaves_missing_rows_to_database: bool,
     /// The warnings for the DDL that these mappings assume to have run, by the text of its statements.
     pub(crate) alteration_warnings: BTreeMap<String, String>,
+    /// The columns that this DDL adds for each topic, each with the text of its statements.
+    pub(crate) added_columns: BTreeMap<String, Vec<(String, NewField)>>,
 }
 
 impl<T> Default for TopicMappings<T> {
@@ -47,6 +50,7 @@ impl<T> Default for TopicMappings<T> {
             targets: Vec::new(),
             leaves_missing_rows_to_database: false,
             alteration_warnings: BTreeMap::new(),
+            added_columns: BTreeMap::new(),
         }
     }
 }

@@ -22,6 +22,7 @@ mod current;
 mod lookups;
 mod target;
 
+use oncesink_engine::internal::unknown_fields::UnknownFieldCounts;
 use oncesink_engine::{BadRecord, Batch, Counts, Part, Reason, Record, SinkError, Written};
 
 use self::current::CurrentStage;
@@ -38,6 +39,7 @@ use crate::map::row::RowBuilder;
 use crate::route::records::RecordReader;
 use crate::route::step::{RecordResult, RowAction, RowStep, StepKind};
 use crate::route::topic::TopicRoutes;
+use crate::route::unread::counter::UnknownFieldCounter;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
 
@@ -131,6 +133,8 @@ pub(crate) struct StageBuilder<'m, T> {
     counts: Vec<Counts>,
     /// The number of rows that each batch part has produced.
     rows: Vec<usize>,
+    /// The fields without a column in each batch part.
+    unknown_fields: Vec<UnknownFieldCounts>,
     /// Whether any record had more than one step.
     has_multi_step_record: bool,
     /// Whether a record turned out to be bad after some of its steps had been added.
@@ -161,6 +165,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
             key_buffer: Vec::new(),
             counts: vec![Counts::default(); parts],
             rows: vec![0; parts],
+            unknown_fields: vec![UnknownFieldCounts::default(); parts],
             has_multi_step_record: false,
             has_partial_record: false,
             has_inferred_delete: false,
@@ -198,6 +203,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
     ) -> bool {
         let arena = RecordArena::default();
         let mut reader = RecordReader::new(topic, &arena);
+        let mut unknown_fields = UnknownFieldCounter::default();
 
         while !arena.is_full() {
             let Some(record) = records.next().filter(|_| !self.must_compare_nanoseconds()) else {
@@ -216,6 +222,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
 
                 let is_first_step = steps == 0;
                 self.count_step(part_index, step, is_first_step);
+                unknown_fields.count(step, row, &mut self.unknown_fields[part_index]);
 
                 // A record can hold several values, such as the lines of a CSV text. `nth` numbers them.
                 let is_new_value = is_first_step || step.input.nth != previous_value_index;
@@ -291,6 +298,9 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         for ((part, counts), rows) in batch.parts().iter().zip(&self.counts).zip(self.rows) {
             written.topic(&part.topic_partition().topic).add(counts);
             written.add_rows(&part.topic_partition().topic, rows);
+        }
+        for (part, fields) in batch.parts().iter().zip(&self.unknown_fields) {
+            written.add_unknown_fields(&part.topic_partition().topic, fields);
         }
 
         // Only now is it known whether any record of the batch has several steps. If so, the sink must sort

@@ -20,6 +20,7 @@ mod widen;
 
 use std::sync::Arc;
 
+use oncesink_engine::internal::unknown_fields::{FieldOutcome, NewField};
 use oncesink_engine::tables::{Foreseen, Managed, TableAlteration};
 use oncesink_engine::{Class, Failure, Record};
 
@@ -158,6 +159,17 @@ impl<T: Table> TopicMappings<T> {
             self.with_table(&Arc::new(result), table_factory).map_err(|why| alteration.refused(why))?;
         next.alteration_warnings.clone_from(&self.alteration_warnings);
         next.alteration_warnings.extend(warning.map(|warning| (alteration.sql.clone(), warning)));
+
+        next.added_columns.clone_from(&self.added_columns);
+        if !alteration.creates {
+            let added = layout.columns.iter().map(|column| {
+                (
+                    alteration.sql.clone(),
+                    NewField::new(alteration.table.clone(), &column.name, FieldOutcome::Added),
+                )
+            });
+            next.added_columns.entry(record.topic().to_owned()).or_default().extend(added);
+        }
         Ok((alteration, next))
     }
 

@@ -30,6 +30,8 @@ mod shifted_times;
 mod soft_delete;
 mod version;
 
+use std::rc::Rc;
+
 use oncesink_engine::{BadRecord, Reason};
 
 use self::nulls::NullCause;
@@ -42,7 +44,7 @@ use crate::batch::merge::RowVersion;
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
 use crate::decode::arena::RecordArena;
 use crate::decode::error::RecordError;
-use crate::decode::object::{FieldValue, ObjectReader};
+use crate::decode::object::{FieldList, FieldValue, ObjectReader};
 use crate::decode::schema::Schema;
 use crate::route::step::{RecordResult, RowAction, RowStep, StepKind};
 use crate::table::column::{AcceptedValueKind, Table};
@@ -291,6 +293,21 @@ impl<'b> RowBuilder<'b> {
     #[inline]
     pub(crate) fn partly_read(&self) -> &[PartlyReadField<'b>] {
         &self.fields.partly_read
+    }
+
+    /// Returns the fields of a written row that the column of `unknown_fields` stores, if there is one.
+    #[inline]
+    pub(crate) fn collected(&self) -> &UnmappedFields<'b> {
+        &self.fields.unmapped
+    }
+
+    /// See [`RowFields::ignorable`].
+    #[inline]
+    pub(crate) fn ignorable<T: Table>(
+        &self,
+        step: &RowStep<'_, 'b, T>,
+    ) -> Option<(&Rc<FieldList<'b>>, &[usize])> {
+        self.fields.ignorable().filter(|_| !read::is_stored_whole(step))
     }
 
     /// Returns whether the current row has a cell for a column.

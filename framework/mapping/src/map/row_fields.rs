@@ -49,6 +49,8 @@ struct FieldSlotAssignment<'b> {
     unmapped: Vec<usize>,
     /// The index and the projection of each field for [`RowFields::partly_read`].
     partly_read: Vec<(usize, Option<usize>)>,
+    /// The indices for [`RowFields::ignorable`].
+    ignorable: Vec<usize>,
     /// The index of the field for [`RowFields::own_delete_mark`].
     own_delete_mark: Option<usize>,
     /// The error for all such rows, if `names` lets a field match two columns or two fields match one.
@@ -71,6 +73,7 @@ impl<'b> FieldSlotAssignment<'b> {
             fields,
             unmapped,
             partly_read: Vec::new(),
+            ignorable: Vec::new(),
             own_delete_mark: None,
             ambiguity: None,
         };
@@ -91,6 +94,10 @@ impl<'b> FieldSlotAssignment<'b> {
         if let Some(column) = &mapping.section.soft {
             let has_name = |nth: &usize| mapping.section.naming.matches(&list.names[*nth], &column.value);
             assignment.own_delete_mark = assignment.unmapped.iter().copied().find(has_name);
+        }
+        if mapping.unknown == UnknownFieldPolicy::Ignore {
+            let projected = mapping.projections.iter().filter_map(|(slot, _)| assignment.fields[*slot]);
+            assignment.ignorable = assignment.unmapped.iter().copied().chain(projected).collect();
         }
         assignment.drop_ignored(mapping);
         assignment
@@ -137,6 +144,14 @@ impl<'b> RowFields<'b> {
     pub(crate) fn name_in<'n, T>(&'n self, slot: usize, mapping: &'n Mapping<T>) -> &'n str {
         let in_row = self.assignments.first().and_then(|row| Some(&*row.list.names[row.fields[slot]?]));
         in_row.unwrap_or(&mapping.slots[slot])
+    }
+
+    /// Returns the list of the last row that had fields, and the indices of those that `unknown_fields =
+    /// "ignore"` may drop in whole or in part. Returns `None` if there are none.
+    #[inline]
+    pub(crate) fn ignorable(&self) -> Option<(&Rc<FieldList<'b>>, &[usize])> {
+        let assignment = self.assignments.first().filter(|first| !first.ignorable.is_empty())?;
+        Some((&assignment.list, assignment.ignorable.as_slice()))
     }
 
     /// Makes the current row one without fields.

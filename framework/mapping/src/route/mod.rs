@@ -15,4 +15,4 @@ pub(crate) mod step;
 mod tested_fields;
 pub(crate) mod tombstones;
 pub(crate) mod topic;
-mod unread;
+pub(crate) mod unread;

@@ -3,11 +3,13 @@
 //!
 //! The check of a row judges each top-level field as a whole, and passes `meta` because something reads it.
 //! This search enters such objects, and also covers the value around nested rows. [`treatment`] says what
-//! happens to the fields that it finds.
+//! happens to the fields that it finds. [`counter`] counts those that `unknown_fields` collects or ignores.
 //!
 //! Invariants: the search changes no row, and visits each part of a value in at most one step. Its time is
 //! linear in the number of fields.
 
+pub(crate) mod counter;
+mod path_cache;
 mod report;
 mod treatment;
 

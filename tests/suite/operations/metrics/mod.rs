@@ -4,6 +4,7 @@ mod accounting;
 mod closed_list;
 mod health;
 mod instances;
+mod new_fields;
 mod outcomes;
 mod values;
 

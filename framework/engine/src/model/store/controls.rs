@@ -13,6 +13,7 @@ use super::operator_rules::{CommandError, OffsetMove, ResetRequest};
 use super::pauses::{PauseScope, Pauses};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
+use crate::model::unknown_fields::RecentField;
 
 /// The kind of the event that `resume --dead-letter` writes. Its old and new offsets are the bounds of the
 /// range.
@@ -91,6 +92,11 @@ impl fmt::Debug for dyn DeadLetterRangeSource {
 pub trait OperatorControls: DeadLetterRangeSource {
     /// Returns the latest `limit` events that the filter selects, the newest first.
     async fn events(&self, filter: &EventFilter, limit: usize) -> Result<Vec<StoredEvent>, Failure>;
+
+    /// Returns the fields without a column that have recently occurred for the first time, the oldest first.
+    async fn new_fields(&self) -> Result<Vec<RecentField>, Failure> {
+        Ok(Vec::new())
+    }
 
     /// Returns the pauses that apply to partitions without a stored offset.
     async fn pauses(&self) -> Result<Pauses, Failure>;

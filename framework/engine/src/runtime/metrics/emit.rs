@@ -12,6 +12,7 @@ use crate::model::accounting::TopicCounts;
 use crate::model::batch::{Batch, Part};
 use crate::model::error::{BadRecord, Class};
 use crate::model::settings::OnBadRecord;
+use crate::model::store::events::FieldOutcome;
 
 /// Why a record did not have the next expected offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,6 +38,7 @@ pub(crate) struct TopicMetricHandles {
     duplicate: Counter,
     labels: (Arc<str>, Arc<str>),
     gaps: [Counter; 3],
+    unknown_fields: [Counter; FieldOutcome::ALL.len()],
     latency: Histogram,
 }
 
@@ -53,6 +55,7 @@ impl TopicMetricHandles {
         }
 
         let gap = |cause: &'static str| counter!(names::OFFSET_GAPS, "group" => Arc::clone(group), "topic" => Arc::clone(topic), "cause" => cause);
+        let unknown_fields = |outcome: FieldOutcome| counter!(names::UNKNOWN_FIELDS, "group" => Arc::clone(group), "topic" => Arc::clone(topic), "outcome" => outcome.label());
         Self {
             read: count(names::RECORDS_READ),
             written: count(names::RECORDS_WRITTEN),
@@ -64,6 +67,7 @@ impl TopicMetricHandles {
             duplicate: count(names::RECORDS_DUPLICATE),
             labels: (Arc::clone(group), Arc::clone(topic)),
             gaps: [gap("missing"), gap("below"), gap("unwanted")],
+            unknown_fields: FieldOutcome::ALL.map(unknown_fields),
             latency: histogram!(names::COMMIT_LATENCY_SECONDS, "group" => Arc::clone(group), "topic" => Arc::clone(topic)),
         }
     }
@@ -94,6 +98,14 @@ impl TopicMetricHandles {
         for (reason, records) in dead_lettered {
             self::dead_lettered(group, topic, reason).increment(*records as u64);
         }
+        for outcome in FieldOutcome::ALL {
+            self.unknown_fields(outcome, topic_counts.unknown_fields.occurrences(outcome));
+        }
+    }
+
+    /// Counts fields that had no column.
+    pub(crate) fn unknown_fields(&self, outcome: FieldOutcome, occurrences: usize) {
+        self.unknown_fields[outcome as usize].increment(occurrences as u64);
     }
 
     /// Records the time from the last record's timestamp until now.

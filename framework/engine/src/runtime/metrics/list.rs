@@ -26,6 +26,8 @@ pub mod names {
     /// See [`super::LIST`].
     pub const RECORDS_DEAD_LETTERED: &str = "oncesink_records_dead_lettered_total";
     /// See [`super::LIST`].
+    pub const UNKNOWN_FIELDS: &str = "oncesink_unknown_fields_total";
+    /// See [`super::LIST`].
     pub const TRANSACTIONS: &str = "oncesink_transactions_total";
     /// See [`super::LIST`].
     pub const RETRIES: &str = "oncesink_retries_total";
@@ -153,6 +155,12 @@ pub const LIST: &[Metric] = &[
         &["group", "topic", "reason"],
         "Bad records stored as dead letters, by reason code, such as not_a_number or unique; only with \
          on_bad_record = \"dead-letter\".",
+    ),
+    counter(
+        names::UNKNOWN_FIELDS,
+        &["group", "topic", "outcome"],
+        "Fields that had no column, by outcome: collected and ignored count each field in each row, and added \
+         counts each column that the sink has added. Excluded fields do not count.",
     ),
     counter(
         names::TRANSACTIONS,

@@ -58,6 +58,7 @@ use crate::runtime::writer::buffered::BufferedCounts;
 use crate::runtime::writer::examination::ExaminationResult;
 use crate::runtime::writer::gate::CommitGate;
 use crate::runtime::writer::inbox::DedupeState;
+use crate::runtime::writer::new_fields::NewFieldQueue;
 use crate::runtime::writer::retry_waits::RetryWaits;
 use crate::runtime::writer::schema_wait::{SchemaWait, SchemaWaitStatus};
 use crate::runtime::writer::state::{GiveUpReason, WriterEffect, WriterEvent, WriterReport, WriterState};
@@ -151,6 +152,8 @@ pub(crate) struct WriterSettings {
     pub(crate) bad_records_max: Option<BadRecordsMax>,
     /// The log of bad records, which all writers of the sink share.
     pub(crate) bad_record_log: Arc<BadRecordLog>,
+    /// The fields without a column that are to be stored as events.
+    pub(crate) new_fields: Arc<NewFieldQueue>,
     /// How long the records have waited for which a handler has asked for a retry.
     pub(crate) retry_waits: Arc<RetryWaits>,
     /// Runs the work that custom code has registered for the time after its commit.

@@ -57,8 +57,8 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         };
 
         let tables = tables::of(&*self.store).map_err(TransactionOutcome::RolledBack)?;
-        self.call("making tables", rounds.is_ready::<S, K>(&*tables, &managed, needed))
-            .await?
-            .map_err(TransactionOutcome::RolledBack)
+        let is_ready = self.call("making tables", rounds.is_ready::<S, K>(&*tables, &managed, needed)).await;
+        self.batch.added_columns.append(&mut rounds.added_columns);
+        is_ready?.map_err(TransactionOutcome::RolledBack)
     }
 }

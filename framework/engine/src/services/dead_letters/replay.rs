@@ -286,7 +286,14 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         loop {
             let foreseen = self.schemas.answer(&letters, || pass.sink.foresee(&letters)).await??;
             let managed = pass.sink.managed(&pass.place.topic);
-            if self.timed(rounds.is_ready::<S, K>(&*tables, &managed, foreseen)).await? {
+            let is_ready = self.timed(rounds.is_ready::<S, K>(&*tables, &managed, foreseen)).await;
+
+            let added = std::mem::take(&mut rounds.added_columns);
+            if let Err(failure) = self.timed(tables.record_new_fields(&added)).await {
+                tracing::warn!("the added columns are not recorded as new fields: {failure}");
+            }
+
+            if is_ready? {
                 return Ok(());
             }
             pass.sink = self.sink(&pass.place).await?;

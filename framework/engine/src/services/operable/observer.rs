@@ -10,6 +10,7 @@ use crate::model::record::TopicPartition;
 use crate::model::store::controls::StoredEvent;
 use crate::model::store::operator_rules::{CommandError, StatusRow};
 use crate::model::store::pauses::Pauses;
+use crate::model::unknown_fields::RecentField;
 use crate::services::relay::Backlog;
 
 /// How many of the latest events are read. One command may write an event for each partition.
@@ -40,6 +41,8 @@ pub struct OffsetsSnapshot {
     pub dead_letters: Vec<DeadLetterCount>,
     /// The latest events that concern an operator, the newest first.
     pub events: Vec<StoredEvent>,
+    /// The new fields of each consumer group, the oldest first.
+    pub new_fields: BTreeMap<String, Vec<RecentField>>,
     /// The pauses of each consumer group that apply to partitions without a row.
     pub pauses: BTreeMap<String, Pauses>,
     /// For each consumer group, its recorded topics and patterns with their numbers of partitions.

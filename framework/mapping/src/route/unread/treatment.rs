@@ -171,7 +171,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
     }
 
     /// Returns whether the current field describes a change event or a CloudEvent.
-    fn is_metadata(&self) -> bool {
+    pub(super) fn is_metadata(&self) -> bool {
         let facts = self.facts();
         let is_data = ["data", "data_base64"].contains(&&*self.path[0]);
         let is_beside_row = || self.path.len() > 1 && self.path.iter().all(|name| name != "after");

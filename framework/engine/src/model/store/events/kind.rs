@@ -8,7 +8,7 @@ pub enum EventPurpose {
     Information,
     /// The events inform operators, and later decisions depend on them.
     History,
-    /// Later decisions depend on the events, and the status page leaves them out.
+    /// Later decisions depend on the events, and the status page's list of events leaves them out.
     Bookkeeping,
 }
 
@@ -89,6 +89,8 @@ event_kinds! {
     DedupePaths = "dedupe_paths", Bookkeeping;
     /// The records of a topic began to find their rows in a table by certain keys.
     TableKeys = "table_keys", Bookkeeping;
+    /// A field for which a table had no column occurred for the first time.
+    NewField = "new_field", Bookkeeping;
     /// A partition could not be claimed, so its row could not record the reason.
     Blocked = "blocked", Information;
     /// The sink found a lower offset than it had stored. The rows were lost together with the offset.

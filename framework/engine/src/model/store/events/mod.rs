@@ -4,10 +4,12 @@
 //! format, and must never change.
 
 mod kind;
+mod new_field;
 mod table_access;
 mod table_keys;
 
 pub use self::kind::{EventKind, EventPurpose};
+pub use self::new_field::{FieldOutcome, NewField};
 pub use self::table_access::TableAccess;
 pub use self::table_keys::TableKeys;
 use crate::model::position::Interval;
@@ -46,6 +48,8 @@ pub enum Event {
     DedupePaths(Vec<String>),
     /// The keys of the topic's mappings for one table.
     TableKeys(TableKeys),
+    /// A field of the topic for which a table had no column.
+    NewField(NewField),
 }
 
 impl EventKind {
@@ -70,6 +74,7 @@ impl Event {
             Self::TableAccess(_) => EventKind::TableAccess,
             Self::DedupePaths(_) => EventKind::DedupePaths,
             Self::TableKeys(_) => EventKind::TableKeys,
+            Self::NewField(_) => EventKind::NewField,
         }
     }
 
@@ -94,6 +99,7 @@ impl Event {
             Self::TableAccess(access) => access.to_string(),
             Self::DedupePaths(paths) => serde_json::json!(paths).to_string(),
             Self::TableKeys(keys) => serde_json::to_string(keys).unwrap_or_default(),
+            Self::NewField(field) => field.reason(),
         }
     }
 
@@ -140,6 +146,7 @@ impl Event {
             EventKind::TableAccess => Self::TableAccess(TableAccess::parse(reason)),
             EventKind::DedupePaths => Self::DedupePaths(serde_json::from_str(reason).ok()?),
             EventKind::TableKeys => Self::TableKeys(serde_json::from_str(reason).ok()?),
+            EventKind::NewField => Self::NewField(serde_json::from_str(reason).ok()?),
             _ => return None,
         })
     }

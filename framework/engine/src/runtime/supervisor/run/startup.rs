@@ -48,7 +48,9 @@ use crate::runtime::supervisor::watch::{BackgroundTaskResult, SharedWatchList, p
 use crate::runtime::supervisor::watchers::foreign_key_wait::ForeignKeyWaitTracker;
 use crate::runtime::supervisor::watchers::outside_changes::ExternalChangeDetector;
 use crate::runtime::supervisor::{handover, lag_ages};
-use crate::runtime::writer::{self, ConfigSource, WriterHandle, WriterMessage, WriterSettings};
+use crate::runtime::writer::{
+    self, ConfigSource, NewFieldRecorder, WriterHandle, WriterMessage, WriterSettings,
+};
 
 /// A supervisor whose threads have started, with what its event loop needs.
 pub(super) struct Session<S: Store> {
@@ -56,6 +58,7 @@ pub(super) struct Session<S: Store> {
     channels: SupervisorChannels,
     /// The work that custom sinks have deferred until after their commits.
     after_commit: Arc<AfterCommitQueue>,
+    new_fields: NewFieldRecorder,
 }
 
 impl<S: Store> Session<S> {
@@ -135,13 +138,19 @@ impl<S: Store> Session<S> {
             unknown_schemas: UnknownSchemas::default(),
             outside_changes: ExternalChangeDetector::default(),
         };
-        Ok(Self { supervisor, channels, after_commit: writer_settings.after_commit })
+        let new_fields = NewFieldRecorder::start(&writer_settings.new_fields, store);
+        Ok(Self { supervisor, channels, after_commit: writer_settings.after_commit, new_fields })
     }
 
     /// Runs the event loop until the session ends, and then finishes the work that followed its commits.
     pub(super) async fn run(self, shutdown: Receiver<bool>) -> SessionEnd {
         let session_end = self.supervisor.run(self.channels, shutdown).await;
         self.after_commit.finish().await;
+
+        // A sink that continues with another client does not wait for these events.
+        if matches!(session_end, SessionEnd::Ended(_)) {
+            self.new_fields.finish().await;
+        }
         session_end
     }
 }
@@ -217,6 +226,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             inbox: settings.dedupe.as_ref().map(|dedupe| writer::DedupeState::new(dedupe, &settings.group)),
             swaps: Arc::clone(&self.checked.swaps),
             bad_record_log: Arc::default(),
+            new_fields: Arc::default(),
             retry_waits: Arc::clone(&self.live.retry_waits),
             after_commit: Arc::new(AfterCommitQueue::new(&settings.name, settings.timeout)),
             reports_ends: settings.until_end,

@@ -181,6 +181,17 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
         for of_topic in topic_counts {
             self.metrics_for(&of_topic.topic).committed(of_topic);
+            for field in of_topic.unknown_fields.fields() {
+                self.settings.new_fields.report((Arc::clone(&of_topic.topic), field));
+            }
+        }
+    }
+
+    /// Reports the columns that an attempt has added. They stay even if its transaction is rolled back.
+    pub(super) fn count_added_columns(&mut self, batch: &mut Batch) {
+        for (topic, column) in std::mem::take(&mut batch.added_columns) {
+            self.metrics_for(&topic).unknown_fields(column.outcome, 1);
+            self.settings.new_fields.report((topic, column));
         }
     }
 }

@@ -55,7 +55,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             self.sink = attempt.sink;
         }
 
-        let batch = attempt.batch;
+        let mut batch = attempt.batch;
+        self.count_added_columns(&mut batch);
         if let Some(bad) = self.reject_if_retried_too_long(&outcome, &batch) {
             outcome = TransactionOutcome::Bad(vec![bad]);
         }
