@@ -1,6 +1,10 @@
 //! Splitting a batch reports exactly the records that fail when they are written one by one.
 
-use oncesink::{BadRecord, Reason};
+use std::collections::HashSet;
+
+use oncesink::mysql::Tx;
+use oncesink::sqlx::{Executor, Row};
+use oncesink::{BadRecord, Reason, SinkError};
 
 use crate::fixture::{Fixture, batch};
 
@@ -75,4 +79,110 @@ async fn ignore_in_a_custom_statement_skips_only_duplicates_on_mysql() {
     let table = format!(r#"{{"sql":"{}"}}"#, INSERT.replace("INSERT", "INSERT IGNORE"));
     let expected = Vec::from_iter((0..12).step_by(4).map(|offset| (offset, Reason::ForeignKey)));
     assert_eq!(reasons(&fixture.search(&table, batch(&values)).await), expected);
+}
+
+async fn insert_statements(tx: &mut Tx) -> usize {
+    let row = tx.sql().fetch_one("SHOW SESSION STATUS LIKE 'Com_insert'").await.unwrap();
+    row.try_get_unchecked::<String, _>(1).unwrap().parse().unwrap()
+}
+
+/// Searches a batch once, and returns its bad records and the number of INSERT statements.
+async fn search_once(fixture: &Fixture, values: &[String]) -> (Vec<(i64, Reason)>, usize) {
+    let sink = fixture.open("{}", &["t"]).await.unwrap();
+    let mut batch = batch(values);
+    batch.suspect();
+
+    let mut tx = fixture.begin().await;
+    let before = insert_statements(&mut tx).await;
+    let Err(SinkError::Bad(bad)) = sink.write(&mut tx, &batch).await else { panic!("no record was named") };
+    (reasons(&bad), insert_statements(&mut tx).await - before)
+}
+
+#[tokio::test]
+async fn one_percent_of_rejected_inserts_take_at_most_one_statement_for_five_rows_on_mysql() {
+    let scattered = [3, 64, 71, 230, 349, 350, 598, 777, 902, 999];
+    let burst = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9];
+    let with_generated_id = TABLES.replace("t (id int PRIMARY KEY", "t (s serial PRIMARY KEY, id int");
+
+    for (tables, offsets) in [(TABLES, scattered), (TABLES, burst), (with_generated_id.as_str(), scattered)] {
+        for (reason, n, parent) in [(Reason::Check, -1, 0), (Reason::ForeignKey, 0, 1)] {
+            let fixture = Fixture::new("groups", tables).await;
+            let record = |id| if offsets.contains(&id) { row(id, id, n, parent) } else { row(id, id, 0, 0) };
+            let (bad, statements) = search_once(&fixture, &Vec::from_iter((0..1000).map(record))).await;
+
+            assert_eq!(bad, offsets.map(|offset| (offset, reason)));
+            assert!(statements <= 200, "{statements} statements for {reason:?} at {offsets:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn rows_of_a_group_are_judged_after_the_good_rows_before_them_on_mysql() {
+    let tree = "CREATE TABLE t (id int AUTO_INCREMENT PRIMARY KEY, code int UNIQUE, n int CHECK (n >= 0),
+        p int, FOREIGN KEY (p) REFERENCES t (id))";
+    let fixture = Fixture::new("tree", &format!("{tree}; INSERT INTO t VALUES (1, 1, 0, NULL)")).await;
+
+    // Each pattern recurs at every position within a group.
+    let record = |id: i64| match id % 211 {
+        10 => (id, 0, id - 1),
+        30 => (id - 1, 0, 1),
+        60 => (id, 0, id + 1),
+        // The next row takes the code of this rejected one, and the row after that refers to it.
+        120 => (id, -1, 1),
+        121 => (id - 1, 0, 1),
+        122 => (id, 0, id - 2),
+        180 => (id, 0, id),
+        _ => (id, 0, 1),
+    };
+    let (mut ids, mut codes) = (HashSet::from([1]), HashSet::from([1]));
+    let (mut values, mut expected) = (Vec::new(), Vec::new());
+    for (offset, id) in (0..).zip(2..2500) {
+        let (code, n, parent) = record(id);
+        values.push(row(id, code, n, parent));
+        if n < 0 {
+            expected.push((offset, Reason::Check));
+        } else if codes.contains(&code) {
+            expected.push((offset, Reason::Unique));
+        } else if parent != id && !ids.contains(&parent) {
+            expected.push((offset, Reason::ForeignKey));
+        } else {
+            ids.insert(id);
+            codes.insert(code);
+        }
+    }
+
+    assert_eq!(reasons(&fixture.search("{}", batch(&values)).await), expected);
+    assert_eq!(fixture.database.count("t").await, ids.len() as i64);
+}
+
+#[tokio::test]
+async fn rows_stay_single_if_a_trigger_or_a_generated_id_could_notice_a_group_on_mysql() {
+    let table = "CREATE TABLE t (id int AUTO_INCREMENT PRIMARY KEY, n int CHECK (n >= 0), p int)";
+    let trigger = "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.p = NEW.n";
+    let reference = "ALTER TABLE t ADD FOREIGN KEY (p) REFERENCES t (id)";
+
+    for (change, last) in
+        [(trigger, r#"{"n":0}"#), (reference, r#"{"n":0}"#), ("DO 0", r#"{"id":9000,"n":0}"#)]
+    {
+        let fixture = Fixture::new("single", table).await;
+        fixture.database.execute(change).await;
+        let mut values = vec![r#"{"n":0}"#.to_owned(); 100];
+        values[50] = r#"{"n":-1}"#.to_owned();
+        values[99] = last.to_owned();
+
+        let (bad, statements) = search_once(&fixture, &values).await;
+        assert_eq!(bad, [(50, Reason::Check)], "{change}");
+        assert!(statements > 100, "{statements} statements after {change}");
+    }
+}
+
+/// The time of a statement is the same for all its rows, so these rows conflict only within a group.
+#[tokio::test]
+async fn a_batch_commits_if_only_its_groups_fail_on_mysql() {
+    let table = "CREATE TABLE t (id int PRIMARY KEY, at datetime(6) DEFAULT NOW(6) UNIQUE)";
+    let fixture = Fixture::new("only_groups", table).await;
+    let values = Vec::from_iter((0..30).map(|id| format!(r#"{{"id":{id}}}"#)));
+
+    assert_eq!(reasons(&fixture.search("{}", batch(&values)).await), []);
+    assert_eq!(fixture.database.count("t").await, 30);
 }
