@@ -267,5 +267,14 @@ pub(crate) fn filled(text: &str) -> Result<String, String> {
     }
 }
 
+/// Parses an operator's explanation. The placeholder of a suggested command explains nothing, and shows that
+/// the command was pasted unread.
+pub(crate) fn explanation(text: &str) -> Result<String, String> {
+    match text.trim().trim_matches('"') {
+        "..." | "…" => Err("this is a placeholder; replace it with your own explanation".to_owned()),
+        _ => filled(text),
+    }
+}
+
 #[cfg(test)]
 mod tests;

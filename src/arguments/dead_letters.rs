@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 use oncesink::BadRecord;
 use oncesink::letters::{DISCARDED, NEW, REPLAYED};
 
-use super::{examples, filled};
+use super::{examples, explanation};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DeadLettersCommand {
@@ -102,7 +102,7 @@ pub(crate) struct DeleteArgs {
     pub(crate) dry_run: bool,
 
     /// An explanation, which is recorded in the table oncesink_events. Required, except with --dry-run
-    #[arg(long, value_name = "TEXT", value_parser = explanation, required_unless_present = "dry_run")]
+    #[arg(long, value_name = "TEXT", value_parser = explanation_without_code, required_unless_present = "dry_run")]
     pub(crate) reason: Option<String>,
 }
 
@@ -112,11 +112,11 @@ pub(crate) struct DiscardArgs {
     pub(crate) filter: DeadLetterFilterArgs,
 
     /// An explanation, which is recorded in the table oncesink_events. Required
-    #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "why")]
+    #[arg(long, value_name = "TEXT", value_parser = explanation, required_unless_present = "why")]
     pub(crate) reason: Option<String>,
 
     /// Another way to give the explanation. If you give both options, --reason works like --code
-    #[arg(long, value_name = "TEXT", value_parser = filled, hide = true)]
+    #[arg(long, value_name = "TEXT", value_parser = explanation, hide = true)]
     pub(crate) why: Option<String>,
 }
 
@@ -161,11 +161,11 @@ impl TypedValueParser for ReasonCodeParser {
 }
 
 /// Refuses a reason code, which was probably meant as a filter. Ignoring it would delete too much.
-fn explanation(text: &str) -> Result<String, String> {
+fn explanation_without_code(text: &str) -> Result<String, String> {
     if BadRecord::is_code(text) {
         return Err(format!(
             "this is a reason code and not an explanation; to select by it, use --code {text}"
         ));
     }
-    filled(text)
+    explanation(text)
 }

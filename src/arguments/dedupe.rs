@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 
-use super::{examples, filled};
+use super::{examples, explanation};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DedupeCommand {
@@ -25,6 +25,6 @@ pub(crate) struct DedupeArgs {
     pub(crate) sink: Option<String>,
 
     /// An explanation, which is recorded in the table oncesink_events
-    #[arg(long, value_name = "TEXT", value_parser = filled)]
+    #[arg(long, value_name = "TEXT", value_parser = explanation)]
     pub(crate) reason: String,
 }

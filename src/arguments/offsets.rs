@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::filled;
+use super::{explanation, filled};
 
 const MOVING: &str = "Moving to a copy of the topic";
 const REWRITING: &str = "Writing records again";
@@ -32,7 +32,7 @@ pub(crate) struct SkipArgs {
     pub(crate) dry_run: bool,
 
     /// An explanation, which is recorded in the table oncesink_events. Required, except with --dry-run
-    #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "dry_run")]
+    #[arg(long, value_name = "TEXT", value_parser = explanation, required_unless_present = "dry_run")]
     pub(crate) reason: Option<String>,
 }
 
@@ -90,7 +90,7 @@ pub(crate) struct ResetArgs {
     pub(crate) dry_run: bool,
 
     /// An explanation, which is recorded in the table oncesink_events. Required, except with --dry-run
-    #[arg(long, value_name = "TEXT", value_parser = filled, required_unless_present = "dry_run")]
+    #[arg(long, value_name = "TEXT", value_parser = explanation, required_unless_present = "dry_run")]
     pub(crate) reason: Option<String>,
 }
 

@@ -148,3 +148,25 @@ fn help_of_import_names_both_kinds_of_kubernetes_resource() {
     let help = help("import ").split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(help.contains("a KafkaConnector of Strimzi, or as a Connector of Confluent"), "{help}");
 }
+
+#[test]
+fn the_placeholder_of_a_suggested_command_is_no_reason() {
+    for command in [
+        "skip orders/3 --expect 1 --reason",
+        "reset orders --to earliest --reason",
+        "pause --reason",
+        "resume --accept-damage --reason",
+        "verify --repair --reason",
+        "dedupe keep-ids --reason",
+        "dedupe forget-ids --reason",
+        "dead-letters discard --reason",
+        "dead-letters discard --why",
+        "dead-letters delete --reason",
+    ] {
+        for placeholder in ["...", "\"...\"", "…"] {
+            let error = parse(&format!("oncesink {command} {placeholder}")).expect_err(command);
+            assert!(error.to_string().contains("this is a placeholder"), "{command}: {error}");
+        }
+        assert!(parse(&format!("oncesink {command} later...")).is_ok(), "{command}");
+    }
+}

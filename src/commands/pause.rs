@@ -15,7 +15,7 @@ use serde_json::json;
 use super::shared::cluster;
 use super::shared::pauses::{has_stray_commit, resume_command, scopes, stays_stopped, unsupported};
 use super::{CommandContext, OffsetMoveJson, label, sink_error, store_result, with_sink};
-use crate::arguments::filled;
+use crate::arguments::explanation;
 use crate::exit::{CliError, Exit};
 use crate::output::counted;
 use crate::partition_selector::{self, PartitionSelector};
@@ -29,7 +29,7 @@ pub(crate) struct PauseArgs {
     places: Vec<String>,
 
     /// An explanation. It appears in the output of `status`, and is recorded in the table oncesink_events
-    #[arg(long, value_name = "TEXT", value_parser = filled)]
+    #[arg(long, value_name = "TEXT", value_parser = explanation)]
     reason: String,
 }
 

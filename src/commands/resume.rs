@@ -18,7 +18,7 @@ use super::shared::pauses::{scopes, unsupported};
 use super::{
     CommandContext, OffsetMoveJson, label, sink_error, store_result, with_completed_steps, with_sink,
 };
-use crate::arguments::filled;
+use crate::arguments::explanation;
 use crate::diagnosis::{PartitionFacts, diagnose};
 use crate::exit::{CliError, Exit};
 use crate::partition_selector;
@@ -46,7 +46,7 @@ pub(crate) struct ResumeArgs {
     accept_damage: bool,
 
     /// An explanation, which is recorded in the table oncesink_events
-    #[arg(long, value_name = "TEXT", value_parser = filled)]
+    #[arg(long, value_name = "TEXT", value_parser = explanation)]
     reason: Option<String>,
 }
 

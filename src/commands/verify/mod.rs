@@ -20,6 +20,7 @@ use oncesink::{Failure, OperableStore};
 use serde::Serialize;
 
 use super::{CommandContext, operator_name, sink_error};
+use crate::arguments::explanation;
 use crate::exit::{CliError, Exit};
 use crate::progress::ProgressReporter;
 use crate::{logging, partition_selector};
@@ -57,7 +58,7 @@ pub(crate) struct VerifyArgs {
     yes: bool,
 
     /// The reason for the repair, which is recorded in its events
-    #[arg(long, value_name = "TEXT", requires = "repair", help_heading = REPAIRING)]
+    #[arg(long, value_name = "TEXT", value_parser = explanation, requires = "repair", help_heading = REPAIRING)]
     reason: Option<String>,
 
     /// Repair only this table. The option can be repeated

@@ -1,4 +1,4 @@
-//! Runs each command that a message suggests, unchanged, and counts the resulting rows.
+//! Runs each command that a message suggests, with a reason filled in, and counts the resulting rows.
 
 use oncesink_test_support::documents::Page;
 use oncesink_test_support::kafka::Record;
@@ -24,8 +24,14 @@ pub(super) fn launch(config: &str, args: &[&str]) -> Launch {
     Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", config).args(args.iter().copied())
 }
 
-/// Runs a command in a shell, as if an operator had pasted it.
+/// Replaces the placeholder for the reason in a suggested command.
+pub(super) fn with_reason(command: &str) -> String {
+    command.replace("--reason \"...\"", "--reason \"a test\"")
+}
+
+/// Runs a command in a shell, as if an operator had pasted it and filled in a reason.
 pub(super) async fn run_in_shell(config: &str, command: &str) -> CommandOutput {
+    let command = with_reason(command);
     let script = format!("oncesink() {{ $binary \"$@\"; }}; {command}");
     let shell = Launch::new("/bin/sh")
         .file("oncesink.toml", config)

@@ -129,7 +129,8 @@ impl<'s> Operator<'s> {
 
     async fn launch_once(&self, command: &Command) -> Output {
         let program = program();
-        let mut launch = Launch::new(&program).args(command.words());
+        let words = command.words().map(|word| if word == "..." { "a test" } else { word });
+        let mut launch = Launch::new(&program).args(words);
         // `init` does not overwrite a configuration.
         if command.name() != "init" {
             launch = launch.file("oncesink.toml", &self.configuration(self.cluster));

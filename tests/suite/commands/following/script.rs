@@ -9,6 +9,7 @@ use oncesink_test_support::registry::{Registry, framed};
 use regex::{Captures, Regex};
 use toml::{Table, Value};
 
+use crate::commands::advice::with_reason;
 use crate::harness::{Folder, TestDatabase, writer};
 use crate::mapping::payloads::case::from_hex;
 
@@ -99,10 +100,11 @@ impl<D: TestDatabase> Session<D> {
             "sink" => self.set_options(&format!("[sinks.{name}]"), argument),
             "mapping" => self.set_options(&format!("[sinks.{name}.tables.{name}]"), argument),
 
-            "run" => drop(self.folder.assert_output(argument, 0, "").await),
+            "run" => drop(self.folder.assert_output(&with_reason(argument), 0, "").await),
             "provoke" => {
                 let (code, command) = split_word(argument);
-                let output = self.folder.assert_output(command, code.parse().expect(code), "").await;
+                let output =
+                    self.folder.assert_output(&with_reason(command), code.parse().expect(code), "").await;
                 self.message = Vec::from_iter(output.lines().map(readable)).join("\n");
                 println!("{}", self.message);
             }
