@@ -16,7 +16,7 @@ use oncesink::internal::kafka::{GroupMembers, PartitionBounds, TopicState};
 use oncesink::internal::store::halts::{
     HARMLESS_START, HaltKind, IF_RENAMED, NeededReset, SKIP_EXPIRED, WRITE_OVERTAKEN,
 };
-use oncesink::internal::store::pauses::{PauseScope, Pauses};
+use oncesink::internal::store::pauses::{PauseScope, PausedRowReason, Pauses};
 use oncesink::internal::store::{StoredState, waits_at_record};
 use oncesink::store::operator_rules::{LockedRow, StatusRow};
 use oncesink::{TopicPartition, Topics, command_hints};
@@ -390,7 +390,10 @@ fn needs_operator(
 
     match (kind, diagnosis.topic_now) {
         (Some(HaltKind::Paused), _) => {
-            diagnosis.set(PartitionState::Paused, reason, Some(facts.end_pause(reason)))
+            let paused = reason.map(|reason| PausedRowReason::parse(reason, row.offset));
+            let advice = facts.end_pause(paused.map(|paused| paused.pause));
+            let reason = paused.map(|paused| paused.to_string());
+            diagnosis.set(PartitionState::Paused, reason.as_deref(), Some(advice));
         }
         (_, StoredTopicStatus::Absent) => {
             let reason = "the topic does not exist any more";

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink::internal::kafka::TopicState;
+use oncesink::internal::store::pauses::PausedRowReason;
 use oncesink::{TopicPartition, command_hints};
 
 use super::assess::ProcessStalls;
@@ -132,10 +133,16 @@ fn of_states(sink: &SinkStatus, cluster: Option<&ClusterView>) -> Vec<StatusProb
         |((state, reason), affected): ((PartitionState, Option<&String>), Vec<&PartitionStatus>)| {
             let partitions: Vec<String> = affected.iter().map(|partition| partition.name()).collect();
             let shared = shared_fixes(sink, &affected);
+            let title = sentence(&subject(&partitions), partitions.len(), state);
+            let (level, title) = if affected.iter().all(|partition| is_paused_at_a_stop(partition)) {
+                (Severity::of(PartitionState::Stopped), format!("{title}, and also stopped"))
+            } else {
+                (Severity::of(state), title)
+            };
             StatusProblem {
-                level: Severity::of(state),
+                level,
                 sink: None,
-                title: sentence(&subject(&partitions), partitions.len(), state),
+                title,
                 reason: reason.cloned(),
                 fixes_apply_to_all: shared.is_some(),
                 fixes: shared.unwrap_or_else(|| separate_fixes(&affected)),
@@ -144,6 +151,12 @@ fn of_states(sink: &SinkStatus, cluster: Option<&ClusterView>) -> Vec<StatusProb
             }
         };
     similar.into_iter().map(problem).collect()
+}
+
+fn is_paused_at_a_stop(partition: &PartitionStatus) -> bool {
+    let stored = partition.state_reason.as_deref().zip(partition.stored_offset);
+    partition.state == PartitionState::Paused
+        && stored.is_some_and(|(reason, offset)| PausedRowReason::parse(reason, offset).is_also_stopped())
 }
 
 /// Returns the commands that help all of these partitions at once, if there are such commands.

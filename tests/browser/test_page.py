@@ -157,6 +157,23 @@ class StatusPage(unittest.TestCase):
         self.browser.press("x")
         self.shows("#filter-result", "No partition matches. 5 are hidden.")
 
+    def test_a_pause_does_not_hide_a_stopped_partition(self) -> None:
+        shop = Shop(self.cleanup, {"orders": 3})
+        _, url = shop.start("run")
+        self.browser.open(url)
+        shop.send("orders", 1, CONTENT)
+        self.shows("h1", "1 partition is stopped")
+
+        shop.command("pause", "--reason", "a test")
+        self.shows("h1", "shop.orders/1 is paused, and also stopped")
+        self.shows("#problems", "2 partitions are paused")
+        self.shows(".problem.critical", "a test; it had already stopped at offset 0")
+        self.inspect("paused-and-stopped")
+
+        shop.command(*self.browser.text(".problem.critical code").split()[1:])
+        self.shows("#problems", "skip orders shop.orders/1")
+        self.shows("h1", "1 partition is stopped")
+
     def test_a_frozen_or_killed_process_gets_no_all_clear(self) -> None:
         shop = Shop(self.cleanup, {"orders": 1})
         process, url = shop.start("run")

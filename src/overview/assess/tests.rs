@@ -213,3 +213,18 @@ fn partitions_that_stopped_for_one_reason_share_commands_that_leave_a_pause_alon
         assert_eq!(Vec::from_iter(fixes), expected);
     }
 }
+
+#[test]
+fn a_pause_does_not_hide_a_stop_at_the_stored_offset() {
+    let mut seen = observation("s", 3, 15, 0);
+    let reasons =
+        ["", "; it had already stopped at offset 10: bad", "; it had already stopped at offset 9: bad"];
+    for (row, stop) in rows(&mut seen).iter_mut().zip(reasons) {
+        (row.state, row.state_reason) = (Some("paused".to_owned()), Some(format!("repairs{stop}")));
+    }
+
+    let snapshot = assessor().assess(seen);
+    let titles = Vec::from_iter(snapshot.problems.iter().map(|problem| problem.title.as_str()));
+    assert_eq!(titles, ["t/1 is paused, and also stopped", "2 partitions are paused"]);
+    assert_eq!((snapshot.level, snapshot.summary.as_str()), (Severity::Critical, titles[0]));
+}

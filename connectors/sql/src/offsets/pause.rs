@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use oncesink_engine::internal::store::events::EventKind;
 use oncesink_engine::internal::store::halts::HaltKind;
-use oncesink_engine::internal::store::pauses::{PauseScope, Pauses, stored_reason};
+use oncesink_engine::internal::store::pauses::{PauseScope, PausedRowReason, Pauses, stored_reason};
 use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::{Class, Failure, TopicPartition};
 use uuid::Uuid;
@@ -55,7 +55,7 @@ async fn pause_once<S: SqlStore>(
     reason: &str,
 ) -> Result<Vec<OffsetMove>, Failure> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
-    let state_reason = stored_reason(store.who(), reason);
+    let pause = stored_reason(store.who(), reason);
 
     let mut values = vec![store.group().into()];
     let statement = format!(
@@ -68,10 +68,13 @@ async fn pause_once<S: SqlStore>(
     );
 
     let (mut all, mut changed) = (Vec::new(), Vec::new());
+    let mut by_reason: BTreeMap<String, Vec<OffsetMove>> = BTreeMap::new();
     for row in transaction.fetch(&statement, &values).await? {
         let moved = OffsetMove { place: row.partition(0)?, old: Some(row.int(2)?), new: Some(row.int(2)?) };
-        let reason = row.maybe_text(4)?;
-        let is_kept = match HaltKind::of(row.maybe_text(3)?.as_deref(), reason.as_deref()) {
+        let (state, reason) = (row.maybe_text(3)?, row.maybe_text(4)?);
+        let state_reason =
+            PausedRowReason::new(&pause, row.int(2)?, state.as_deref(), reason.as_deref()).to_string();
+        let is_kept = match HaltKind::of(state.as_deref(), reason.as_deref()) {
             // A row that was paused with another reason may have been edited by hand, without a new fence.
             Some(HaltKind::Paused) => reason.as_ref() == Some(&state_reason),
             // An ordinary pause would let `resume` write the records again.
@@ -80,18 +83,20 @@ async fn pause_once<S: SqlStore>(
         };
         if !is_kept {
             changed.push(moved.clone());
+            by_reason.entry(state_reason).or_default().push(moved.clone());
         }
         all.push(moved);
     }
 
     let mut pauses = pauses(store, &mut transaction).await?;
     let has_row = |scope: &PauseScope| matches!(scope, PauseScope::Partition(place) if all.iter().any(|row| row.place == *place));
-    let mut events =
-        changed_scopes(&mut pauses, scopes.iter().filter(|scope| !has_row(scope)), Some(&state_reason));
+    let mut events = changed_scopes(&mut pauses, scopes.iter().filter(|scope| !has_row(scope)), Some(&pause));
     events.extend_from_slice(&changed);
 
     write_moves(store, &mut transaction, &EventKind::Paused.with_reason(reason), &events).await?;
-    pause_rows(store, &mut transaction, &changed, &state_reason).await?;
+    for (state_reason, rows) in &by_reason {
+        pause_rows(store, &mut transaction, rows, state_reason).await?;
+    }
     store.finish(transaction).await?;
     Ok(all)
 }

@@ -12,7 +12,9 @@ on_all!(
     #[slow_on(mysql)]
     a_pause_covers_partitions_that_get_their_offset_later,
     #[slow_on(mysql)]
-    a_pause_written_by_hand_stops_a_running_process
+    a_pause_written_by_hand_stops_a_running_process,
+    #[slow_on(mysql)]
+    a_pause_does_not_hide_a_stop
 );
 
 mod servers {
@@ -122,6 +124,26 @@ async fn a_pause_covers_partitions_that_get_their_offset_later<P: TestDatabase>(
     ];
     assert_eq!(Vec::from_iter(events.lines().map(cells)), expected);
     assert_eq!(members(&pipeline, "events --kind resumed --limit 2", "partition").await, json!([1, 2]));
+}
+
+async fn a_pause_does_not_hide_a_stop<P: TestDatabase>() {
+    let pipeline = TestPipeline::<P>::create("pause_stopped", 2).await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(1).value("no JSON")]).await;
+    command(&pipeline, "run --until-end").await.assert_failure(4, "stopped");
+
+    for reason in ["first", "second"] {
+        output(&pipeline, &format!("pause @ --reason {reason}")).await;
+        assert_eq!(members(&pipeline, "status", "effective_state").await, json!(["paused", "paused"]));
+        let status = output(&pipeline, "status").await;
+        assert!(status.contains(&format!("{reason}; it had already stopped at offset 0: ")), "{status}");
+        assert!(!status.contains("resume @/1"), "one command ends the whole pause: {status}");
+    }
+
+    output(&pipeline, "reset @/1 --to 1 --reason skipping").await;
+    let status = output(&pipeline, "status").await;
+    assert!(status.contains("second") && !status.contains("stopped"), "{status}");
+    output(&pipeline, "resume @").await;
+    pipeline.run_until_end().await;
 }
 
 async fn a_pause_written_by_hand_stops_a_running_process<P: TestDatabase>() {

@@ -15,6 +15,7 @@ use std::sync::Arc;
 
 use super::controls::ALL_PARTITIONS;
 use super::events::EventKind;
+use super::halts::HaltKind;
 use crate::model::record::TopicPartition;
 
 /// The kind of the event that begins a pause.
@@ -83,6 +84,52 @@ pub fn stored_reason(who: &str, reason: &str) -> String {
     format!("requested by {who}: {reason}")
 }
 
+/// What separates the reason of a pause from the stop that it has replaced. It is a stored format.
+const ALSO_STOPPED: &str = "; it had already stopped at offset ";
+
+/// The `state_reason` of a paused row. A row has only one state, so this also holds an earlier stop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PausedRowReason<'r> {
+    /// The [reason of the pause](stored_reason).
+    pub pause: &'r str,
+    /// The offset at which the partition had stopped, and why.
+    stop: Option<(i64, &'r str)>,
+}
+
+impl<'r> PausedRowReason<'r> {
+    /// Returns the reason for pausing a row that has this offset, state and reason.
+    pub fn new(pause: &'r str, offset: i64, state: Option<&str>, reason: Option<&'r str>) -> Self {
+        let reason = reason.unwrap_or_default();
+        let stop = HaltKind::of(state, Some(reason)).and_then(|kind| match kind {
+            HaltKind::Paused => Self::parse(reason, offset).stop,
+            _ => Some((offset, reason)),
+        });
+        Self { pause, stop }
+    }
+
+    /// Reads the reason of a paused row at this offset. A stop at another offset is over, because a reset has
+    /// moved the partition.
+    pub fn parse(reason: &'r str, offset: i64) -> Self {
+        let with_stop = reason.split_once(ALSO_STOPPED).and_then(|(pause, stop)| {
+            let (at, why) = stop.split_once(": ")?;
+            Some(Self { pause, stop: (at.parse::<i64>().ok()? == offset).then_some((offset, why)) })
+        });
+        with_stop.unwrap_or(Self { pause: reason, stop: None })
+    }
+
+    /// Returns whether the partition had stopped when it was paused.
+    pub fn is_also_stopped(self) -> bool {
+        self.stop.is_some()
+    }
+}
+
+impl fmt::Display for PausedRowReason<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.pause)?;
+        self.stop.map_or(Ok(()), |(offset, why)| write!(f, "{ALSO_STOPPED}{offset}: {why}"))
+    }
+}
+
 /// The reason of each pause in force. A scope without a reason was resumed within a wider pause. The
 /// narrowest scope decides.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -120,6 +167,19 @@ impl Pauses {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_stop_outlasts_pauses_until_the_offset_moves() {
+        let pause =
+            |text, offset, state, reason| PausedRowReason::new(text, offset, Some(state), Some(reason));
+        let first = pause("first", 7, "stopped", "bad: value").to_string();
+        assert_eq!(first, "first; it had already stopped at offset 7: bad: value");
+
+        assert_eq!(pause("first", 7, "paused", &first).to_string(), first);
+        assert_eq!(pause("second", 7, "paused", &first).to_string(), first.replace("first", "second"));
+        assert_eq!(pause("second", 8, "paused", &first).to_string(), "second");
+        assert_eq!(pause("first", 7, "blocked", "no table").to_string(), "first");
+    }
 
     #[test]
     fn the_latest_pause_or_resume_that_covers_a_partition_decides() {

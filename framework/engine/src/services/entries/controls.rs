@@ -21,7 +21,7 @@ use crate::model::store::copies::OriginalOffsets;
 use crate::model::store::events::EventKind;
 use crate::model::store::leader_epochs::LeaderEpochs;
 use crate::model::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
-use crate::model::store::pauses::{PAUSED, PauseScope, Pauses, RESUMED, stored_reason};
+use crate::model::store::pauses::{PAUSED, PauseScope, PausedRowReason, Pauses, RESUMED, stored_reason};
 use crate::model::store::reset_guards::ResetGuards;
 use crate::model::store::{EventRow, StoredState};
 
@@ -93,7 +93,7 @@ impl GroupEntries {
         let mut places = self.stored_partitions(None).await?;
         places.retain(|place| scopes.iter().any(|scope| scope.contains(place)));
 
-        let (mut change, state_reason) = (self.change(), stored_reason(&self.who, reason));
+        let (mut change, pause) = (self.change(), stored_reason(&self.who, reason));
         loop {
             change.load_partitions(&places).await?;
             let (mut all, mut changed) = (Vec::new(), Vec::new());
@@ -101,6 +101,8 @@ impl GroupEntries {
                 let Some(mut entry) = change.partition(place)? else { continue };
                 let moved =
                     OffsetMove { place: place.clone(), old: Some(entry.offset), new: Some(entry.offset) };
+                let (state, earlier) = (entry.state.as_deref(), entry.state_reason.as_deref());
+                let state_reason = PausedRowReason::new(&pause, entry.offset, state, earlier).to_string();
                 if !entry.has_state(StoredState::Paused) || entry.state_reason.as_ref() != Some(&state_reason)
                 {
                     entry.raise_fence();
