@@ -57,9 +57,12 @@ impl MonitorScope {
         }
     }
 
+    fn live_sink(&self, group: &str) -> Option<&LiveSink> {
+        self.live_sinks().iter().find(|(own, _)| own == group).map(|(_, sink)| &**sink)
+    }
+
     pub(super) fn local_partitions(&self, group: &str) -> Vec<PartitionMetrics> {
-        let sink = self.live_sinks().iter().find(|(own, _)| own == group);
-        sink.map(|(_, sink)| sink.partition_series()).unwrap_or_default()
+        self.live_sink(group).map(LiveSink::partition_series).unwrap_or_default()
     }
 }
 
@@ -122,10 +125,11 @@ impl SnapshotCollector {
         self.brokers.disconnect();
         let sinks = self.context.config.sinks.iter().filter(|sink| sink.relay().is_none());
         let reading = |sink: &SinkSection| {
-            let partitions = self.scope.local_partitions(&sink.group);
+            let live = self.scope.live_sink(&sink.group)?;
+            let partitions = live.partition_series();
             let reading = LagReading {
                 lag: partitions.iter().map(|partition| partition.lag_records).sum(),
-                position: partitions.iter().map(|partition| partition.stored_offset).sum(),
+                position: i64::try_from(live.processed()).ok(),
                 partitions: partitions.len(),
                 epochs: None,
                 is_local: true,

@@ -21,7 +21,8 @@ const IN_FLIGHT_SECONDS: f64 = 3.0;
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct LagReading {
     pub(super) lag: Option<i64>,
-    /// The sum of the stored offsets. A relay has none, because its offsets do not count events.
+    /// The sum of the stored offsets. A relay has none, because its offsets do not count events. A local
+    /// reading has no epochs that would reveal a reset, so it counts the records of the process instead.
     pub(super) position: Option<i64>,
     /// The number of partitions that have a stored offset.
     pub(super) partitions: usize,
@@ -65,7 +66,8 @@ fn rate(readings: &[(i64, LagReading)]) -> Option<f64> {
     let end = last.position?;
     let (mut since, mut start) = (*now, end);
     for (at, reading) in earlier.iter().rev() {
-        let is_same_run = reading.partitions == last.partitions && reading.epochs == last.epochs;
+        let is_same_run = (reading.is_local, reading.partitions, reading.epochs)
+            == (last.is_local, last.partitions, last.epochs);
         match reading.position {
             Some(position) if position <= start && is_same_run => {
                 (since, start) = (*at, position);

@@ -174,6 +174,26 @@ class StatusPage(unittest.TestCase):
         self.shows("#problems", "skip orders shop.orders/1")
         self.shows("h1", "1 partition is stopped")
 
+    def test_a_reset_is_no_throughput_even_if_nobody_views_the_page(self) -> None:
+        shop = Shop(self.cleanup, {"orders": 1})
+        shop.send("orders", 0, CONTENT)
+        shop.fill("orders", 50_000)
+        _, url = shop.start("run")
+        states = "SELECT state FROM kafka_offsets"
+        eventually(lambda: shop.database.execute(states).fetchall(), lambda rows: rows == [("stopped",)])
+
+        # Only a request for the page could show that it has taken its readings, and that would be a view.
+        time.sleep(5)
+        shop.command("reset", "shop.orders/0", "--to", "latest", "--reason", "a test")
+        eventually(lambda: shop.database.execute(states).fetchall(), lambda rows: rows == [("running",)])
+        time.sleep(5)
+
+        self.browser.open(url)
+        self.shows("h1", "Everything is flowing")
+        history = self.browser.evaluate("fetch('status').then(r => r.json()).then(status => status.flow.history)")
+        self.assertLessEqual({50_001, 0}, {point["lag_records"] for point in history})
+        self.assertEqual({point["records_per_second"] for point in history} - {None}, {0})
+
     def test_a_frozen_or_killed_process_gets_no_all_clear(self) -> None:
         shop = Shop(self.cleanup, {"orders": 1})
         process, url = shop.start("run")
