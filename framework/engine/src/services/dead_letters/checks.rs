@@ -7,9 +7,9 @@ use super::log::{ReplayLog, read_failure};
 use super::order::ReplayOrder;
 use super::passes::{ReadPasses, Written};
 use super::replay::{DeadLetterReplay, PartitionReplay};
-use super::{DeadLetterFilter, DeadLetterMetadata, EVERY_OFFSET, NEW, NotReplayedReason, REPLAYED};
+use super::{DeadLetterFilter, EVERY_OFFSET, ListedLetter, NEW, NotReplayedReason, REPLAYED};
 use crate::model::batch::{Batch, Part};
-use crate::model::error::{Class, Failure, Reason, SinkError};
+use crate::model::error::{Class, Failure, SinkError};
 use crate::model::position::{Interval, after};
 use crate::model::preview::Touches;
 use crate::model::record::Record;
@@ -22,7 +22,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     pub(super) async fn check_order(
         &self,
         pass: &mut PartitionReplay<K>,
-        letters: &[DeadLetterMetadata],
+        letters: &[ListedLetter],
     ) -> Result<(), Failure> {
         let filter = ReadPasses::filter(&self.settings.group, &pass.place);
         pass.passes = ReadPasses::new(&self.timed(self.letters.read_events(&filter)).await?);
@@ -81,7 +81,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     async fn open_log(
         &self,
         pass: &mut PartitionReplay<K>,
-        letters: &[DeadLetterMetadata],
+        letters: &[ListedLetter],
         first: i64,
     ) -> Result<(), Failure> {
         let log = match &mut pass.log {
@@ -146,7 +146,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     async fn find_bad_letters(
         &self,
         pass: &mut PartitionReplay<K>,
-        selected: &[DeadLetterMetadata],
+        selected: &[ListedLetter],
     ) -> Result<(), Failure> {
         let filter = DeadLetterFilter { status: Some(NEW.to_owned()), ..DeadLetterFilter::default() };
         let before_last = Interval { from: 0, to: selected.last().map_or(0, |last| last.offset) };
@@ -157,7 +157,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             None => selected.binary_search_by_key(&letter.offset, |selected| selected.offset).is_err(),
         });
 
-        let needs_write = untried.iter().filter(|letter| is_found_by_write(letter) || !K::IS_BUILT_IN);
+        let needs_write = untried.iter().filter(|letter| letter.is_found_by_write || !K::IS_BUILT_IN);
         let mut bad: HashSet<i64> = needs_write.map(|letter| letter.offset).collect();
 
         for offsets in self.batches(&untried) {
@@ -215,12 +215,4 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let records: Vec<Record<'_>> = part.records().collect();
         self.schemas.answer(&records, || records.iter().map(&question).collect()).await
     }
-}
-
-/// Returns whether a dead letter was rejected for a reason that encoding it does not show.
-fn is_found_by_write(letter: &DeadLetterMetadata) -> bool {
-    use Reason::{Check, ForeignKey, MissingRow, Rejected, ServerData, Trigger, Unique};
-
-    let reasons = [MissingRow, Unique, ForeignKey, Check, Trigger, ServerData, Rejected];
-    reasons.iter().any(|reason| reason.code() == letter.reason)
 }

@@ -21,7 +21,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 
 use crate::model::batch::{Part, PartitionTail, SliceBuilder};
-use crate::model::error::Failure;
+use crate::model::error::{Failure, Reason};
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::store::controls::{EventFilter, StoredEvent};
@@ -93,6 +93,25 @@ pub struct DeadLetterMetadata {
     pub bytes: i64,
 }
 
+/// What a replay keeps of [`DeadLetterMetadata`]. It holds one for each dead letter of a partition.
+struct ListedLetter {
+    offset: i64,
+    last_seen: i64,
+    bytes: i64,
+    /// Whether it was rejected for a reason that encoding it does not show.
+    is_found_by_write: bool,
+}
+
+impl ListedLetter {
+    fn new(letter: &DeadLetterMetadata) -> Self {
+        use Reason::{Check, ForeignKey, MissingRow, Rejected, ServerData, Trigger, Unique};
+
+        let reasons = [MissingRow, Unique, ForeignKey, Check, Trigger, ServerData, Rejected];
+        let is_found_by_write = reasons.iter().any(|reason| reason.code() == letter.reason);
+        Self { offset: letter.offset, last_seen: letter.last_seen, bytes: letter.bytes, is_found_by_write }
+    }
+}
+
 /// The record of a stored dead letter. It does not implement `Debug`, because it must never be logged.
 pub struct DeadLetterContent {
     /// The record's offset.
@@ -146,7 +165,7 @@ pub struct OffsetHistory {
 impl OffsetHistory {
     /// Returns whether the partition was reset to or before a dead letter after that was last saved. If its
     /// record had been bad again, it would have been saved again.
-    fn went_back_before(&self, letter: &DeadLetterMetadata) -> bool {
+    fn went_back_before(&self, letter: &ListedLetter) -> bool {
         self.resets.iter().any(|(at, to)| *at >= letter.last_seen && *to <= letter.offset)
     }
 }

@@ -16,8 +16,8 @@ use super::log::ReplayLog;
 use super::order::ReplayOrder;
 use super::passes::ReadPasses;
 use super::{
-    DeadLetterFilter, DeadLetterMetadata, EVERY_OFFSET, NEW, NotReplayedReason, OffsetHistory,
-    ReplayOperations, ReplayReport, records,
+    DeadLetterFilter, EVERY_OFFSET, ListedLetter, NEW, NotReplayedReason, OffsetHistory, ReplayOperations,
+    ReplayReport, records,
 };
 use crate::clients::schemas::Schemas;
 use crate::model::batch::Part;
@@ -301,7 +301,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     }
 
     /// Splits the dead letters into transactions, and returns the offsets of each.
-    pub(super) fn batches(&self, letters: &[DeadLetterMetadata]) -> Vec<Vec<i64>> {
+    pub(super) fn batches(&self, letters: &[ListedLetter]) -> Vec<Vec<i64>> {
         let limits = self.settings.batch;
         let rows = limits.rows.min(BATCH_MAX).min(self.store.batch_records_max().unwrap_or(usize::MAX));
         let (mut batches, mut bytes) = (Vec::<Vec<i64>>::new(), 0);
@@ -325,12 +325,12 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         selection: &DeadLetterFilter,
         place: &TopicPartition,
         mut within: Interval,
-    ) -> Result<Vec<DeadLetterMetadata>, Failure> {
+    ) -> Result<Vec<ListedLetter>, Failure> {
         let mut letters = Vec::new();
         loop {
             let page = self.timed(self.letters.list(selection, place, within, PAGE)).await?;
             let last = page.get(PAGE - 1).map(|last| last.offset);
-            letters.extend(page);
+            letters.extend(page.iter().map(ListedLetter::new));
             let Some(last) = last else { return Ok(letters) };
             within.from = after(last);
         }
@@ -379,7 +379,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 }
 
 /// Returns an obstacle if the sink itself will write a dead letter's record, or may have written it.
-fn duplication_risk(letter: &DeadLetterMetadata, history: &OffsetHistory) -> Option<NotReplayedReason> {
+fn duplication_risk(letter: &ListedLetter, history: &OffsetHistory) -> Option<NotReplayedReason> {
     if letter.offset >= history.offset {
         return Some(NotReplayedReason::Ahead(history.offset));
     }

@@ -336,8 +336,9 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let mut tx = self.begin(Statements::Known).await?;
         self.timed(self.letters.lock(&mut tx, place)).await?;
         self.roll_back(tx).await?;
-        let mut letters = self.list(&DeadLetterFilter::default(), place, span(&self.in_doubt)).await?;
-        letters.retain(|letter| letter.status == REPLAYED && self.in_doubt.contains(&letter.offset));
+        let filter = DeadLetterFilter { status: Some(REPLAYED.to_owned()), ..DeadLetterFilter::default() };
+        let mut letters = self.list(&filter, place, span(&self.in_doubt)).await?;
+        letters.retain(|letter| self.in_doubt.contains(&letter.offset));
         self.report.replayed += letters.len();
         self.in_doubt.clear();
         Ok(())

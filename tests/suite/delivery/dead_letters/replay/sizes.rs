@@ -1,7 +1,9 @@
-//! Tests that the commands for dead letters cope with many partitions.
+//! Tests that the commands for dead letters cope with many partitions and many dead letters.
 
+use std::cell::Cell;
 use std::ops::Range;
 
+use oncesink_test_support::eventually_within;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::postgres::Schema;
 
@@ -35,5 +37,23 @@ async fn four_connections_suffice_for_the_dead_letters_of_300_partitions() {
 
     run_json(&pipeline, "dead-letters discard --reason test", 0).await;
     assert_eq!(run_json(&pipeline, "dead-letters delete --reason test", 0).await["deleted"], 300);
+    pipeline.kafka.delete_topic(&pipeline.topic).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_replay_of_200_000_dead_letters_that_fail_again_peaks_below_300_mb() {
+    let pipeline = with_dead_letters(1, 0..200_000).await;
+    let process = start_command(&pipeline, "dead-letters replay");
+
+    // The peak can be read only while the process runs.
+    let peak = Cell::new(0.0);
+    let is_running = async || process.peak_mb().inspect(|so_far| peak.set(*so_far)).is_some();
+    eventually_within(TIMEOUT * 4, is_running, |is_running| !is_running).await;
+
+    assert_eq!(process.wait_exit(TIMEOUT).await, 1, "{}", process.text());
+    assert!(process.text().contains("0 replayed, 200000 left (still_bad)"), "{}", process.text());
+    println!("the replay peaked at {:.0} MiB", peak.get());
+    assert!((1.0..300e6).contains(&(peak.get() * 1024.0 * 1024.0)), "{} MiB", peak.get());
     pipeline.kafka.delete_topic(&pipeline.topic).await;
 }
