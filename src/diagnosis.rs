@@ -10,9 +10,10 @@ pub(crate) mod pauses;
 use std::fmt;
 use std::time::Duration;
 
-use oncesink::internal::command_hints::{RECOVERING_OFFSETS, position_advice};
+use oncesink::internal::command_hints::position_advice;
 use oncesink::internal::custom_sink::stray_commit;
 use oncesink::internal::kafka::{GroupMembers, PartitionBounds, TopicState};
+use oncesink::internal::manual::RECOVERING_OFFSETS;
 use oncesink::internal::store::halts::{
     HARMLESS_START, HaltKind, IF_RENAMED, NeededReset, SKIP_EXPIRED, WRITE_OVERTAKEN,
 };

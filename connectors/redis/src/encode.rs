@@ -4,6 +4,7 @@
 
 use std::borrow::Cow;
 
+use oncesink_engine::internal::manual::EXPIRY;
 use oncesink_engine::{BadRecord, Counts, Reason, Record};
 use oncesink_mapping::internal::extract::{Action, Extracted, ExtractedRow, RowConsumer};
 use oncesink_mapping::value::ConversionError;
@@ -16,8 +17,7 @@ use crate::operation::{Change, Expiry, FIELDS_MAX, Field, Operation, RESERVED_PR
 /// The end of 1970-01-01, in epoch milliseconds.
 const FIRST_REAL_EXPIRY_MS: i64 = 86_400_000;
 const PLACEHOLDER_EXPIRY: &str = "the time is on or before 1970-01-01, which would delete the key but may stand for \
-    no expiry. Use when to give such records an operation without expire_at, or the command del. See \
-    \"Expiry\" in docs/guides/redis.md";
+    no expiry. Use when to give such records an operation without expire_at, or the command del";
 
 type Checked<T> = Result<T, Box<BadRecord>>;
 
@@ -146,7 +146,7 @@ impl<'b> RowEncoder<'_, '_, 'b> {
         };
 
         if matches!(expiry, Ok(Expiry::At(time)) if time < FIRST_REAL_EXPIRY_MS) {
-            self.row.doubt(index, PLACEHOLDER_EXPIRY);
+            self.row.doubt(index, &format!("{PLACEHOLDER_EXPIRY}. See {EXPIRY}"));
         }
         expiry.map(Some).map_err(|fault| self.bad_value(index, &fault))
     }

@@ -8,6 +8,7 @@ use std::hash::Hasher;
 
 use fnv::FnvHasher;
 use oncesink_engine::Failure;
+use oncesink_engine::internal::manual::BACKUPS;
 use oncesink_engine::internal::store::OffsetsTableProblem;
 use oncesink_engine::store::operator_rules::OffsetMeaning;
 
@@ -197,7 +198,7 @@ pub fn applied_line(table: &str, version: i32, before: &[i32], existed: bool) ->
         }
         [] => format!(
             "created {table}. Keep schema tools away from the internal tables. If a sink has written to this \
-             database before, recover its offsets before you start it. See docs/operations/backups.md"
+             database before, recover its offsets before you start it. See {BACKUPS}"
         ),
         _ => format!("upgraded {table} (version {version}). From now on, {COMPLETENESS_GRANT}"),
     }
@@ -241,7 +242,7 @@ pub fn recreated_lines(offsets: &str, lost: &[&str], shown: impl Fn(&str) -> Str
 pub fn lost_identity_warning(column: &str, repair: &str) -> String {
     format!(
         "{column} is not an identity or auto-increment column, so inserts into its table fail. A schema dump or \
-         a copy can lose that property; see docs/operations/backups.md. To restore it, run: {repair}"
+         a copy can lose that property; see {BACKUPS}. To restore it, run: {repair}"
     )
 }
 

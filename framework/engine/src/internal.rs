@@ -14,7 +14,7 @@ pub use crate::services::operable::observer;
 pub use crate::services::{id_paths, verify};
 pub use crate::util::host::host_name;
 pub use crate::util::text_file::read_text;
-pub use crate::util::{names, path};
+pub use crate::util::{manual, names, path};
 
 /// The parts of a writer that the conformance kit runs.
 pub mod attempt {
@@ -26,8 +26,8 @@ pub mod attempt {
 
 pub mod command_hints {
     pub use crate::util::command_hints::{
-        DEFAULT_CONFIG, RECOVERING_OFFSETS, migrate_advice, name_config, name_implied_sinks, name_program,
-        position_advice, program, quoted,
+        DEFAULT_CONFIG, migrate_advice, name_config, name_implied_sinks, name_program, position_advice,
+        program, quoted,
     };
 }
 

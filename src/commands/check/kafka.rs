@@ -5,8 +5,8 @@ use std::sync::Arc;
 use oncesink::Topics;
 use oncesink::config::SinkSection;
 use oncesink::internal::TopicIdSupport;
-use oncesink::internal::command_hints::RECOVERING_OFFSETS;
 use oncesink::internal::kafka::{Monitor, MonitorError, TopicState};
+use oncesink::internal::manual::RECOVERING_OFFSETS;
 use oncesink::internal::store::copies;
 
 use super::report::CheckFinding;

@@ -19,8 +19,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::SinkSection;
-use oncesink::internal::command_hints::RECOVERING_OFFSETS;
 use oncesink::internal::config::warnings_about_copies;
+use oncesink::internal::manual::RECOVERING_OFFSETS;
 use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::{Failure, StartupCheckReport, command_hints};
 

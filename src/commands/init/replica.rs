@@ -62,11 +62,11 @@ impl ExistingCopies {
 }
 
 /// Returns the distinct settings that the sources of these topics need.
-pub(super) fn source_settings(topics: &[SampledTopic]) -> Vec<&'static str> {
+pub(super) fn source_settings(topics: &[SampledTopic]) -> Vec<String> {
     let mut settings = Vec::new();
     for setting in topics.iter().flat_map(|topic| &topic.proposal.source_settings) {
         if !settings.contains(setting) {
-            settings.push(*setting);
+            settings.push(setting.clone());
         }
     }
     settings

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use oncesink::TopicPartition;
 use oncesink::config::SinkSection;
-use oncesink::internal::command_hints::RECOVERING_OFFSETS;
 use oncesink::internal::kafka::{GroupProgress, Monitor};
+use oncesink::internal::manual::RECOVERING_OFFSETS;
 use oncesink::position::StartPolicy;
 use oncesink::store::Identity;
 

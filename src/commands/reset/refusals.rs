@@ -2,8 +2,8 @@
 
 use oncesink::command_hints;
 use oncesink::config::SinkSection;
-use oncesink::internal::command_hints::RECOVERING_OFFSETS;
 use oncesink::internal::kafka::Monitor;
+use oncesink::internal::manual::{RECOVERING_OFFSETS, RELOADING_A_TABLE};
 use oncesink::internal::store::{StoredSinkName, copies};
 use oncesink::store::operator_rules::OffsetMove;
 
@@ -159,8 +159,8 @@ async fn advice_for_rereading(context: &CommandContext, sink: &SinkSection, topi
         _ => "",
     };
     let reload = match sink.target.cluster() {
-        Some(_) => "",
-        None => "To empty the table and fill it again, see docs/operations/rebuilding.md#reloading-a-table. ",
+        Some(_) => String::new(),
+        None => format!("To empty the table and fill it again, see {RELOADING_A_TABLE}. "),
     };
 
     format!(

@@ -1,7 +1,7 @@
 //! Warns about what a sink will repeat, or will not restore, when a `reset` makes it read records again.
 
 use oncesink::config::SinkSection;
-use oncesink::internal::command_hints::RECOVERING_OFFSETS;
+use oncesink::internal::manual::RECOVERING_OFFSETS;
 use oncesink::internal::store::controls::EventFilter;
 use oncesink::internal::store::events::EventKind;
 use oncesink::letters::{DeadLetterFilter, REPLAYED};

@@ -28,7 +28,7 @@ fn anchor(heading: &str) -> String {
     kept.collect::<String>().trim().to_lowercase().replace(' ', "-")
 }
 
-fn has_heading(page: &Page, wanted: &str) -> bool {
+pub(super) fn has_heading(page: &Page, wanted: &str) -> bool {
     page.prose().iter().any(|(_, line)| line.starts_with('#') && anchor(line) == wanted)
 }
 

@@ -1,6 +1,7 @@
 //! The examples in the documentation work as written, and its links are valid.
 
 mod architecture;
+mod citations;
 mod codes;
 mod configurations;
 mod form;

@@ -1,12 +1,12 @@
 //! The messages that the troubleshooting page quotes still occur in the source.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use oncesink_test_support::documents::{Page, root};
 
 const PAGE: &str = "docs/operations/troubleshooting.md";
-const SOURCES: [&str; 8] = [
+pub(super) const SOURCES: [&str; 8] = [
     "src",
     "framework/engine/src",
     "framework/mapping/src",
@@ -17,34 +17,37 @@ const SOURCES: [&str; 8] = [
     "connectors/redis/src",
 ];
 
-/// Appends the code below a folder, without tests and comments. Continued string literals are joined.
-fn append_code(folder: &Path, code: &mut String) {
+/// Returns the code of each file below a folder, without tests and comments. Continued string literals are
+/// joined.
+pub(super) fn source_files(folder: &Path) -> Vec<(PathBuf, String)> {
+    let mut files = Vec::new();
     for entry in fs::read_dir(folder).expect("a source folder") {
         let path = entry.expect("an entry").path();
         if path.ends_with("tests") || path.ends_with("tests.rs") {
             continue;
         }
         if path.is_dir() {
-            append_code(&path, code);
+            files.extend(source_files(&path));
         } else if path.extension().is_some_and(|extension| extension == "rs") {
             let text = fs::read_to_string(&path).expect("a source file");
             let lines = text.split("#[cfg(test)]\nmod tests {").next().unwrap().lines().map(str::trim_start);
+            let mut code = String::new();
             for line in lines.filter(|line| !line.starts_with("//")) {
                 match line.strip_suffix('\\') {
                     Some(continued) => code.push_str(continued),
                     None => code.extend([line, "\n"]),
                 }
             }
+            files.push((path, code));
         }
     }
+    files
 }
 
 #[test]
 fn every_quoted_message_occurs_in_the_source() {
-    let mut code = String::new();
-    for folder in SOURCES {
-        append_code(&root().join(folder), &mut code);
-    }
+    let files = SOURCES.into_iter().flat_map(|folder| source_files(&root().join(folder)));
+    let code: String = files.map(|(_, code)| code).collect();
     let page = Page::read(PAGE);
     let (_, section) = page.text.split_once("\n## Error messages\n").expect("the heading");
     let first_cells = section.lines().filter_map(|line| line.strip_prefix("| ")?.split(" |").next());

@@ -11,6 +11,7 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
+use oncesink_engine::internal::manual::REDIS_SERVERS;
 use oncesink_engine::{Class, Failure, command_hints};
 
 use super::connection::{Connection, refused};
@@ -92,11 +93,11 @@ impl DamageGuard {
     }
 
     pub(super) fn refusal(&self, damage: Damage) -> Failure {
-        let advice = match damage {
-            Damage::IncompleteScript => {
+        let advice: &str = match damage {
+            Damage::IncompleteScript => &format!(
                 "This happens at the second restart after a crash has cut off the append-only file. Restore or \
-                 rebuild the data as docs/guides/redis-servers.md describes. To continue with the data as it is, run"
-            }
+                 rebuild the data as {REDIS_SERVERS} describes. To continue with the data as it is, run"
+            ),
             Damage::DeniedCommands => {
                 "The server checks these commands against the permissions of the user default. To get them \
                  back, add ~* &* +@all to that user in the server's configuration, where it can stay off, and \

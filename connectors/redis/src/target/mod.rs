@@ -22,6 +22,7 @@ use oncesink_engine::Failure;
 use oncesink_engine::config::{OptionalFeature, SinkSection};
 use oncesink_engine::entries::{CommitOutcome, EntryTarget, EntryUpdate, TargetCheck};
 use oncesink_engine::internal::entries::EventIdCapacity;
+use oncesink_engine::internal::manual::EXPIRY_FROM_THE_RECORD;
 
 use self::address::Address;
 use self::client::{Client, Totals};
@@ -155,7 +156,7 @@ fn warn_about_kept_expiry(operation: &Operation) {
     let Operation { name, place, offset, .. } = operation;
     tracing::warn!(
         "{name}: the record at offset {offset} of {place} has a null expiry, but the user may not run PERSIST, \
-         so such keys keep any expiry that they have. See docs/guides/redis.md#an-expiry-from-the-record"
+         so such keys keep any expiry that they have. See {EXPIRY_FROM_THE_RECORD}"
     );
 }
 

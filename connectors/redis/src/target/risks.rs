@@ -1,6 +1,7 @@
 //! Explains how a server can lose data in a crash, or when its memory is full.
 
 use oncesink_engine::entries::TargetCheck;
+use oncesink_engine::internal::manual::KEYS_WITH_AN_EXPIRY;
 
 use super::server::ServerInfo;
 
@@ -121,9 +122,8 @@ pub(super) fn eviction_problem(info: &ServerInfo, operations: &str) -> Option<St
     (evicted > 0).then(|| {
         format!(
             "Redis has evicted {evicted} of its keys under maxmemory-policy {policy}, so the keys of \
-             {operations} may be incomplete. To rebuild them, see \
-             docs/guides/redis-servers.md#keys-with-an-expiry. To continue with them as they are, run \
-             CONFIG SET maxmemory-policy noeviction"
+             {operations} may be incomplete. To rebuild them, see {KEYS_WITH_AN_EXPIRY}. To continue with \
+             them as they are, run CONFIG SET maxmemory-policy noeviction"
         )
     })
 }

@@ -9,6 +9,7 @@
 use std::fmt::Write;
 use std::time::Duration;
 
+use oncesink_engine::internal::manual::CONFIGURING_A_SINK;
 use oncesink_engine::internal::store::OffsetsTableProblem;
 use oncesink_engine::store::operator_rules::OffsetMeaning;
 use oncesink_engine::{Class, Failure};
@@ -47,8 +48,10 @@ pub async fn apply<S: SqlStore>(
             return failure;
         }
         failure.class = Class::Fatal;
-        failure.message += ". For a new sink, you can also choose another schema with the option offsets or in \
-                            the url, as docs/guides/configuration.md shows";
+        failure.message += &format!(
+            ". For a new sink, you can also choose another schema with the option offsets or in the url, as \
+             {CONFIGURING_A_SINK} shows"
+        );
         failure.context(&format!(
             "creating {} and its companion tables (a DBA can apply the SQL printed by: {})",
             names.display(),

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use std::marker::PhantomData;
 
 use async_trait::async_trait;
+use oncesink_engine::internal::manual::OUTBOX;
 use oncesink_engine::internal::relay::RelayDeleteCounter;
 use oncesink_engine::relay::{Backlog, EventPage, LedgerEntry, LedgerRecord, Outbox, OutboxTableConfig};
 use oncesink_engine::{Batch, Class, Failure, Sink, SinkError, Statements, TopicPartition, Written};
@@ -322,8 +323,7 @@ impl<S: OutboxStore> Outbox<S> for SqlOutbox<S> {
         );
         let deleted = format!(
             "another program has deleted {} rows from this table. If the application deletes its own events, the \
-             relay will miss them: let a trigger copy them to a table for the relay, as docs/guides/outbox.md \
-             describes",
+             relay will miss them: let a trigger copy them to a table for the relay, as {OUTBOX} describes",
             self.deleted_before
         );
         let remarks = [(!others.is_empty()).then_some(lost), (self.deleted_before > 0).then_some(deleted)];

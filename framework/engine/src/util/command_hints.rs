@@ -8,6 +8,8 @@ use std::fmt::Display;
 use std::path::Path;
 use std::sync::OnceLock;
 
+use crate::util::manual::RECOVERING_OFFSETS;
+
 static CONFIG: OnceLock<String> = OnceLock::new();
 static PROGRAM: OnceLock<String> = OnceLock::new();
 static IMPLIED_SINKS: OnceLock<(Vec<String>, bool)> = OnceLock::new();
@@ -15,10 +17,6 @@ static IMPLIED_SINKS: OnceLock<(Vec<String>, bool)> = OnceLock::new();
 /// The configuration file that is used if none is given.
 #[doc(hidden)]
 pub const DEFAULT_CONFIG: &str = "oncesink.toml";
-
-/// The section of the manual that messages about lost offsets refer to.
-#[doc(hidden)]
-pub const RECOVERING_OFFSETS: &str = "docs/operations/backups.md#recovering-lost-offsets";
 
 /// Sets the configuration file for suggested commands. Only the first call has an effect.
 #[doc(hidden)]

@@ -4,6 +4,7 @@ pub(crate) mod back_off;
 pub mod command_hints;
 pub(crate) mod environment;
 pub(crate) mod host;
+pub mod manual;
 #[doc(hidden)]
 pub mod names;
 pub(crate) mod partition_log;

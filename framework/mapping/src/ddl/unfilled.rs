@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink_engine::Record;
+use oncesink_engine::internal::manual::EMPTY_COLUMNS;
 use oncesink_engine::internal::names;
 
 use crate::decode::arena::RecordArena;
@@ -96,7 +97,7 @@ impl TableSample {
         Some(format!(
             "no sampled record fills these columns of {table}, which have no default: {}. These fields have no \
              column: {}. If they hold the data for those columns, map them instead of adding columns or \
-             ignoring them. See \"Columns that stay empty\" in docs/operations/troubleshooting.md",
+             ignoring them. See {EMPTY_COLUMNS}",
             names::list(unfilled.into_iter()),
             names::list(self.unused_fields.iter().map(String::as_str))
         ))

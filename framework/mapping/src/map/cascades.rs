@@ -6,6 +6,7 @@
 use std::sync::OnceLock;
 
 use oncesink_engine::Reason;
+use oncesink_engine::internal::manual::MYSQL_SOURCE;
 
 use super::mapping::Mapping;
 use crate::decode::debezium::{SourceDatabase, source_database};
@@ -16,8 +17,7 @@ use crate::table::object::TableObject;
 
 pub(crate) const DECIDE_CASCADES: &str = "In the table mapping, set source_cascades = \"logged\" if the source \
     writes cascaded changes to its binlog, or \"children-first\" if the application changes the child rows itself. \
-    If neither is true, the child rows of the copy go stale. See \"A MySQL source\" in \
-    docs/guides/copying-a-database.md";
+    If neither is true, the child rows of the copy go stale";
 
 impl<T: Table> Mapping<T> {
     /// Returns the foreign keys to a copy whose actions replica mode has turned off, each with whether it has
@@ -62,7 +62,8 @@ impl<T: Table> RowStep<'_, '_, T> {
             let keys = mapping.undecided_cascades().filter(|(_, is_on_delete)| *is_on_delete);
             let message = format!(
                 "table {}: the rows that refer to the deleted row may outlive it, because replica = true turns off \
-                 the ON DELETE action of their foreign keys ({}), and MySQL may not log its changes. {DECIDE_CASCADES}",
+                 the ON DELETE action of their foreign keys ({}), and MySQL may not log its changes. \
+                 {DECIDE_CASCADES}. See {MYSQL_SOURCE}",
                 mapping.table.display(),
                 Vec::from_iter(keys.map(|(key, _)| key)).join(", ")
             );

@@ -3,6 +3,7 @@
 //! Invariant: if the record key identifies the row, none of its fields is dropped unless the configuration
 //! names it. Otherwise, records with different keys would overwrite and delete each other's rows.
 
+use oncesink_engine::internal::manual::KEY_FIELDS_WITHOUT_COLUMN;
 use oncesink_engine::internal::names;
 
 use super::key_advice::MERGES_EQUAL_KEYS;
@@ -167,7 +168,7 @@ fn message<T: Table>(mapping: &Mapping<T>, left: &UnmappedFields<'_>) -> String 
         ),
         _ => format!(
             "{what}, so records with different keys would change the same row. The option key of {} is {:?}. \
-             See \"Key fields that have no column\" in docs/guides/upserts-and-deletes.md",
+             See {KEY_FIELDS_WITHOUT_COLUMN}",
             mapping.table.display(),
             Vec::from_iter(key_columns())
         ),

@@ -5,6 +5,7 @@
 use std::borrow::Cow;
 
 use oncesink_engine::command_hints;
+use oncesink_engine::internal::manual::CHANGING_A_PIPELINE;
 use oncesink_engine::internal::names;
 
 use super::mapping::Mapping;
@@ -79,7 +80,7 @@ pub(crate) fn without_column<T: Table>(
     }
     format!(
         "{message} (if it is new, {} prints the SQL for waiting records; to map or ignore it, see \
-         docs/guides/changing-a-pipeline.md)",
+         {CHANGING_A_PIPELINE})",
         command_hints::command("check")
     )
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink_engine::Record;
+use oncesink_engine::internal::manual::{NULL_OBJECTS, OMITTED_NULLS};
 use oncesink_engine::internal::names;
 
 use crate::decode::arena::RecordArena;
@@ -64,7 +65,7 @@ fn always_omitted<T: Table>(mapping: &Mapping<T>, columns: &[usize]) -> Option<N
     let table = mapping.table.display();
     let text = format!(
         "{table}: no sampled record has a field for {}, so optional = true writes NULL there in each row. See \
-         \"Producers that omit nulls\" in docs/guides/upserts-and-deletes.md",
+         {OMITTED_NULLS}",
         names::list(columns.iter().map(|column| mapping.table.columns()[*column].name.as_str()))
     );
     Some(NamedWarning { name: format!("optional columns of {table}"), text })
@@ -106,7 +107,7 @@ impl ObjectSample {
 
         let text = format!(
             "{table}: the objects {} take turns in the sampled records, and each record clears the columns of \
-             those that are null. See \"Null objects\" in docs/guides/json.md",
+             those that are null. See {NULL_OBJECTS}",
             names::list(alternatives.into_iter())
         );
         Some(NamedWarning { name: format!("alternative objects of {table}"), text })

@@ -1,6 +1,7 @@
 //! Warns about conditions that take a missing field for real data, and so delete or drop the wrong records.
 
 use oncesink_engine::Record;
+use oncesink_engine::internal::manual::CONDITIONS;
 use oncesink_engine::internal::path::Path;
 
 use crate::config::{FieldPath, FilterInput, RecordFilter};
@@ -79,7 +80,7 @@ impl ExistenceTest<'_> {
         let Self { option, path, .. } = self;
         let text = format!(
             "{option}: {path} is missing in every sampled record, so each of them meets exists = false. See \
-             \"Conditions\" in docs/guides/filtering-and-routing.md"
+             {CONDITIONS}"
         );
         NamedWarning { name: format!("{option} {path}"), text }
     }

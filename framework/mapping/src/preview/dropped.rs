@@ -1,6 +1,7 @@
 //! Warns about a value whose rows are null, if its other fields never make a record bad. That holds for the
 //! metadata of a change event, such as a logged statement, and for any field in Redis.
 
+use oncesink_engine::internal::manual::{OTHER_CHANGE_EVENTS, RECORDS_WITHOUT_ROWS};
 use oncesink_engine::internal::path::Path;
 
 use crate::config::quoting::toml_string;
@@ -28,8 +29,8 @@ pub(super) fn warning<T: Table>(step: &RowStep<'_, '_, T>) -> Option<NamedWarnin
     }
 
     let manual = match change_tool(value.node().raw) {
-        Some("Canal") => "Such an event of Canal can hide a change. See docs/guides/other-change-events.md",
-        _ => "See \"Records without rows\" in docs/guides/filtering-and-routing.md",
+        Some("Canal") => format!("Such an event of Canal can hide a change. See {OTHER_CHANGE_EVENTS}"),
+        _ => format!("See {RECORDS_WITHOUT_ROWS}"),
     };
     let path = toml_string(&Path::Value(rows).to_string());
     let table = mapping.table.display();

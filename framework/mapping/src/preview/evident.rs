@@ -51,6 +51,5 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
         let text = format!("column {}.{}: {text}", table.display(), table.columns()[column].name);
         Some(NamedWarning { name: text.clone(), text })
     };
-    let findings = findings.into_iter().map(|(section, column, text)| (section, column, text.to_owned()));
-    findings.chain(units.findings()).filter_map(warning).chain(merged).collect()
+    findings.into_iter().chain(units.findings()).filter_map(warning).chain(merged).collect()
 }

@@ -1,5 +1,7 @@
 //! Finds the instants that the option `zone` turns into local times, where that can change a result.
 
+use oncesink_engine::internal::manual::INSTANTS_AS_LOCAL_TIMES;
+
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
@@ -9,14 +11,13 @@ use crate::table::column::Table;
 use crate::table::object::TableObject;
 
 const VERSION: &str = "newer compares instants as local times of zone, so a record in the hour that repeats \
-    when the clocks go back is bad, or can be ignored if the column has round = true. See \"Instants as \
-    local times\" in docs/guides/time-zones.md";
+    when the clocks go back is bad, or can be ignored if the column has round = true";
 const EXPRESSION: &str = "zone turns this instant into a local time, but the sink's sessions use UTC, so the \
     TIMESTAMP is shifted. Set session_time_zone to the same zone, which also applies to defaults and triggers. If \
     the expression corrects the shift, remove that conversion at the same time";
 
 /// Returns the columns in which an instant can cause a warning, each with that warning.
-pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (usize, &'static str)> {
+pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (usize, String)> {
     mapping.converters.iter().enumerate().filter_map(move |(column, converter)| {
         let zone = converter.form.zone.as_ref().filter(|zone| zone.fixed_offset() != Some(0))?;
         if converter.class != Class::WallTime {
@@ -24,9 +25,11 @@ pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (u
         }
 
         if mapping.merge.version == Some(column) {
-            return zone.has_daylight_saving().then_some((column, VERSION));
+            return zone
+                .has_daylight_saving()
+                .then(|| (column, format!("{VERSION}. See {INSTANTS_AS_LOCAL_TIMES}")));
         }
-        Some((column, parameter_warning(mapping, column)?))
+        Some((column, parameter_warning(mapping, column)?.to_owned()))
     })
 }
 
@@ -43,7 +46,7 @@ fn parameter_warning<T: Table>(mapping: &Mapping<T>, column: usize) -> Option<&'
 pub(super) fn findings<T: Table>(
     step: &RowStep<'_, '_, T>,
     row: &RowBuilder<'_>,
-) -> impl Iterator<Item = (usize, &'static str)> {
+) -> impl Iterator<Item = (usize, String)> {
     columns(step.mapping).filter(move |(column, _)| {
         let time = row.cells[*column]
             .and_then(|cell| step.mapping.converters[*column].json_and_form(cell, row.arena));

@@ -5,6 +5,7 @@
 
 use std::sync::LazyLock;
 
+use oncesink_engine::internal::manual::COPYING_A_TABLE_AGAIN;
 use oncesink_engine::{Batch, Record};
 use regex::bytes::Regex;
 
@@ -45,7 +46,7 @@ impl<T: Table> TopicMappings<T> {
                         tracing::warn!(
                             "table {}: a new snapshot starts at offset {} of {place}. A snapshot removes no rows, \
                              so its tables can keep rows that the source has deleted. Unless you emptied them \
-                             first, follow \"Copying a table again\" in docs/guides/copying-a-database.md",
+                             first, follow {COPYING_A_TABLE_AGAIN}",
                             step.mapping.table.display(),
                             record.offset()
                         );

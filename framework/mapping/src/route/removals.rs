@@ -1,6 +1,7 @@
 //! Notes a doubt if a value would remove data that may have to stay, or keep data that may have to go.
 
 use oncesink_engine::Reason;
+use oncesink_engine::internal::manual::PLACEHOLDERS;
 use oncesink_engine::internal::path::Path;
 
 use super::step::RoutedValue;
@@ -98,7 +99,7 @@ impl<T: Table> RoutedValue<'_, '_, T> {
             "{option}: {place} is {kind}, which meets exists = true but may stand for no value. Test the value \
              instead: write = true for a boolean, greater_than = 0 for a number, or matches with a pattern for a \
              string. To delete or skip for every string, number and boolean, write matches = ''. \
-             See \"Placeholders\" in docs/guides/filtering-and-routing.md"
+             See {PLACEHOLDERS}"
         );
         self.doubt.note(|| self.record.bad_record(Reason::Ambiguous, message));
     }

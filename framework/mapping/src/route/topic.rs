@@ -10,6 +10,7 @@
 
 use std::collections::BTreeSet;
 
+use oncesink_engine::internal::manual::{CANAL, FILTERING_CHANGE_EVENTS};
 use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Record};
@@ -294,15 +295,14 @@ impl<T: Table> TopicRoutes<T> {
 
         let field_paths = self.sections.iter().flat_map(|section| section.when().field_paths());
         let field_paths: BTreeSet<String> = field_paths.map(ToString::to_string).collect();
-        let advice = match value.and_then(|value| change_tool(value.node().raw)) {
-            Some("Canal") => {
+        let advice: &str = match value.and_then(|value| change_tool(value.node().raw)) {
+            Some("Canal") => &format!(
                 "Correct the condition, or add a mapping. Skipping an event of Canal can hide a change, so see \
-                 docs/guides/other-change-events.md#canal"
-            }
-            _ if is_delete => {
-                "It is a delete, which can lack the old values of its row. See \"Filtering change events\" in \
-                 docs/guides/debezium.md"
-            }
+                 {CANAL}"
+            ),
+            _ if is_delete => &format!(
+                "It is a delete, which can lack the old values of its row. See {FILTERING_CHANGE_EVENTS}"
+            ),
             _ => {
                 "Correct the condition, or add a mapping. If no other records are needed, a final mapping with \
                  mode = \"skip\" drops them all"

@@ -4,6 +4,7 @@
 //! The exception is a *taken ID*: a number that the database has generated for a new row, although another
 //! row has it. That says nothing about the record, so `insert-ignore` must not drop it as a duplicate.
 
+use oncesink_engine::internal::manual::DUPLICATE_KEYS;
 use oncesink_engine::{Batch, Failure, Preview, Reason, Record, SinkError};
 
 use super::changes::TableChanges;
@@ -12,23 +13,28 @@ use crate::table::column::Table;
 use crate::table::mode::Mode;
 use crate::table::trigger::Trigger;
 
-const CAUSES: &str =
-    ". For the possible causes, see \"Duplicate keys\" in docs/operations/troubleshooting.md";
+fn causes() -> String {
+    format!(". For the possible causes, see {DUPLICATE_KEYS}")
+}
 
-const TAKEN_ID: &str = ". The ID that the database generates belongs to another row, so the record may be \
-    new, and insert-ignore does not drop it. Move the sequence past the highest ID, or widen the column if its \
-    numbers have run out. See \"Duplicate keys\" in docs/operations/troubleshooting.md";
+fn taken_id_advice() -> String {
+    format!(
+        ". The ID that the database generates belongs to another row, so the record may be new, and \
+         insert-ignore does not drop it. Move the sequence past the highest ID, or widen the column if its \
+         numbers have run out. See {DUPLICATE_KEYS}"
+    )
+}
 
 pub(crate) fn refer_to_manual(error: &mut SinkError) {
     match error {
         SinkError::Bad(records) => {
             for bad in records.iter_mut().filter(|bad| bad.reason == Reason::Unique) {
-                bad.message += CAUSES;
+                bad.message += &causes();
             }
         }
         SinkError::Failed(failure) => {
             if failure.data.as_ref().is_some_and(|data| data.reason == Reason::Unique) {
-                failure.message += CAUSES;
+                failure.message += &causes();
             }
         }
     }
@@ -38,7 +44,7 @@ pub(crate) fn refer_to_manual(error: &mut SinkError) {
 pub fn blame_taken_id(failure: &mut Failure) {
     if let Some(data) = &mut failure.data {
         data.reason = Reason::Ambiguous;
-        failure.message += TAKEN_ID;
+        failure.message += &taken_id_advice();
     }
 }
 
@@ -63,7 +69,7 @@ pub fn blame_taken_ids<T: Table>(
             for bad in records {
                 if is_taken_id(&bad.place.topic, bad.reason, bad.table.as_deref()) {
                     bad.reason = Reason::Ambiguous;
-                    bad.message += TAKEN_ID;
+                    bad.message += &taken_id_advice();
                 }
             }
         }
@@ -98,8 +104,11 @@ pub(super) fn foresee_taken_id<T: Table>(
                 && mapping.merge.expression(*column).is_none()
                 && previews.iter().any(omits_it)
             {
-                let message =
-                    format!("the sequence of column {}.{name} is behind{TAKEN_ID}", table.display());
+                let message = format!(
+                    "the sequence of column {}.{name} is behind{}",
+                    table.display(),
+                    taken_id_advice()
+                );
                 return Err(mapping.bad_record(record, Reason::Ambiguous, message, Some(*column)).into());
             }
         }

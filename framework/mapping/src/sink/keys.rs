@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use oncesink_engine::internal::manual::CHANGING_THE_PRIMARY_KEY;
 use oncesink_engine::internal::store::events::TableKeys;
 use oncesink_engine::internal::tables::RecordedKeys;
 use oncesink_engine::{BadRecord, Class, Failure, Reason};
@@ -15,8 +16,6 @@ use super::{Database, TableSink};
 use crate::config::quoting::toml_string;
 use crate::map::mapping::{Mapping, column_of};
 use crate::table::column::Table;
-
-const MANUAL: &str = "See \"Changing the primary key\" in docs/guides/changing-a-pipeline.md";
 
 impl<D: Database, C> TableSink<D, C> {
     /// See [`Sink::table_keys`](oncesink_engine::Sink::table_keys).
@@ -96,7 +95,7 @@ impl<T: Table> Mapping<T> {
         format!(
             "the key of table {} has changed from ({}) to ({}), because a table mapping without the option key \
              uses the primary key. {effect}. If the records carry the old key, set {}{index}. If they carry the \
-             new one, set {}. {MANUAL}",
+             new one, set {}. See {CHANGING_THE_PRIMARY_KEY}",
             self.table.display(),
             old.join(", "),
             new.join(", "),

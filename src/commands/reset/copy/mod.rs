@@ -19,6 +19,7 @@ use std::sync::Arc;
 
 use oncesink::config::{Environment, KafkaSection, SinkSection};
 use oncesink::internal::config::read_kafka_section;
+use oncesink::internal::manual::MOVING;
 use oncesink::internal::store::LeaderEpochs;
 use oncesink::internal::store::copies::start_command;
 use oncesink::store::operator_rules::{OffsetMove, ResetRequest, ResetTarget, StatusRow, reset_all};
@@ -65,9 +66,9 @@ pub(super) async fn run(context: &CommandContext, reset: &ResetArgs) -> Result<E
     let old_kafka = reset.from.as_deref().map(read_old_config).transpose()?;
     let store = context.store(sink)?;
     let controls = store.controls().filter(|_| sink.relay().is_none()).ok_or_else(|| {
-        let reason = "--to copy does not work for relays, Kafka targets and custom stores. See \"Moving and \
-                      recovering\" in the manual";
-        refusal(sink, reason)
+        let reason =
+            format!("--to copy does not work for relays, Kafka targets and custom stores. See {MOVING}");
+        refusal(sink, &reason)
     })?;
 
     let cluster = Cluster::connect(&context.config.kafka).await?;

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use oncesink_engine::internal::manual::OTHER_WRITERS;
 use oncesink_engine::store::operator_rules::CommandError;
 use oncesink_engine::{Failure, Origin};
 
@@ -107,10 +108,11 @@ pub(super) fn refuse_updates(table: &str, count: u64, writer: &TableWriter) -> R
         return Ok(());
     }
     let undeclared = if writer.has_declared {
-        ""
+        String::new()
     } else {
-        " That sink has not recorded how it writes. If it does not update this table, see \"Other writers of a \
-         table\" in the manual's page on the internal tables."
+        format!(
+            " That sink has not recorded how it writes. If it does not update this table, see {OTHER_WRITERS}."
+        )
     };
     Err(CommandError::Refused(format!(
         "{writer} may have updated rows of {table} that --delete-rows would delete, and it would not repeat \

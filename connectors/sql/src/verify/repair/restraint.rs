@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use oncesink_engine::command_hints::command;
+use oncesink_engine::internal::manual::TABLES_WITHOUT_A_KEY;
 
 use super::correction::CORRECTIONS_MAX;
 use super::options::RepairOptions;
@@ -29,6 +30,10 @@ pub(crate) enum Restraint {
 impl Restraint {
     pub(super) fn describe(self, rows: u64) -> VerificationGap {
         let limit = format!("one repair changes at most {CORRECTIONS_MAX} rows");
+        let ambiguous = format!(
+            "these rows cannot be told from imported, older or edited rows, so a repair could lose or duplicate \
+             one. See {TABLES_WITHOUT_A_KEY}"
+        );
         let (code, message) = match self {
             Self::NoRecord => (
                 "no_record",
@@ -47,11 +52,7 @@ impl Restraint {
                 "later_record",
                 "these rows have a later record that is bad or unread, and somebody may have applied it",
             ),
-            Self::Ambiguous => (
-                "ambiguous",
-                "these rows cannot be told from imported, older or edited rows, so a repair could lose or \
-                 duplicate one. See \"Tables without a key\" in docs/operations/verifying.md",
-            ),
+            Self::Ambiguous => ("ambiguous", ambiguous.as_str()),
             Self::NotSelected => ("not_selected", "--table or --offsets excludes these rows"),
             Self::Limit => ("limit", limit.as_str()),
         };

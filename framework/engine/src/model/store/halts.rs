@@ -5,6 +5,7 @@
 //! they must not be reworded.
 
 use super::{Refusal, StoredState};
+use crate::util::manual::TROUBLESHOOTING;
 
 /// The prefix of the reason for a pause that `bad_records_max` caused.
 pub const TOO_MANY_BAD_RECORDS: &str = "bad_records_max is reached";
@@ -43,7 +44,7 @@ pub fn group_conflict(group: &str, member: &str) -> String {
     format!(
         "group {group}: its member {member} has partitions, but does not write them to this database. If it \
          writes to another database, each of the two gets only part of the records: stop it, and see \
-         docs/operations/troubleshooting.md. Otherwise, see its log"
+         {TROUBLESHOOTING}. Otherwise, see its log"
     )
 }
 

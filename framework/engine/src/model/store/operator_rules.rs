@@ -10,7 +10,8 @@ use crate::model::error::Failure;
 use crate::model::position::{StartPolicy, after};
 use crate::model::record::TopicPartition;
 use crate::model::store::TopicIdentity;
-use crate::util::command_hints::{RECOVERING_OFFSETS, command, migrate_advice};
+use crate::util::command_hints::{command, migrate_advice};
+use crate::util::manual::RECOVERING_OFFSETS;
 use crate::util::plural::counted;
 
 /// How an operator command changed the stored offset of a partition.

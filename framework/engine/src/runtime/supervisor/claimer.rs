@@ -46,7 +46,7 @@ use crate::runtime::supervisor::starts;
 use crate::runtime::supervisor::state::{ClaimFinding, OffsetFault, PartitionHalt};
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::util::back_off::back_off;
-use crate::util::command_hints::RECOVERING_OFFSETS;
+use crate::util::manual::RECOVERING_OFFSETS;
 use crate::util::partition_log::log_partition;
 
 /// A database session of our own consumer group that blocks a claim for this long is considered frozen.

@@ -19,6 +19,7 @@ use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::tables::{GroupTargetTable, TableOwners, target_tables};
 use crate::model::topics::Topics;
+use crate::util::manual::REBUILDING;
 
 /// The time between two checks of a running sink.
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -44,7 +45,7 @@ impl TableFilledByOtherGroup {
             "{table} has been replaced by a table that consumer group {other_group:?} filled from topic \
              {topic}. The stored offsets of group {group:?} belong to the previous table, so using them \
              loses or duplicates rows. Continue with group {other_group:?}, or rename the tables back. See \
-             docs/operations/rebuilding.md"
+             {REBUILDING}"
         )
     }
 

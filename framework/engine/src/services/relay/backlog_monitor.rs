@@ -12,6 +12,7 @@ use super::run::RunningRelay;
 use super::{Backlog, Outbox, OutboxConnection};
 use crate::model::store::Store;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
+use crate::util::manual::OUTBOX;
 use crate::util::plural::counted;
 use crate::{Failure, SinkOutcome};
 
@@ -122,7 +123,7 @@ impl<S: Store, K: Outbox<S>> BacklogMonitor<'_, S, K> {
             tracing::warn!(
                 "{}: another program has deleted {rows} rows from {}, so their events may never have been \
                  published. If the application deletes its own events, let a trigger copy them to a table for \
-                 the relay, as docs/guides/outbox.md describes",
+                 the relay, as {OUTBOX} describes",
                 self.running.relay.settings.name,
                 outbox.target("")
             );

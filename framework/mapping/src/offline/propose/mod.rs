@@ -13,6 +13,7 @@ mod strings;
 mod types;
 
 use oncesink_engine::Record;
+use oncesink_engine::internal::manual::OTHER_CHANGE_EVENTS;
 
 use self::names::NameAllocator;
 pub(crate) use self::names::toml_key;
@@ -81,7 +82,7 @@ pub struct TableProposal {
     /// The first column whose name is in camel case.
     pub camel_case: Option<String>,
     /// The settings to check at the source. The list is empty unless the table is a copy of a source table.
-    pub source_settings: Vec<&'static str>,
+    pub source_settings: Vec<String>,
 }
 
 struct ProposedColumn {
@@ -165,7 +166,7 @@ pub(super) fn propose<T: Table>(
         Some(tool) => draft.notes.push(format!(
             "the records look like change events of {tool}, and each event becomes a row. To keep a copy of \
              the source table instead, replace this table and its mapping as the section \"{tool}\" of \
-             docs/guides/other-change-events.md shows"
+             {OTHER_CHANGE_EVENTS} shows"
         )),
         None => draft.add_column_notes(request.existing_columns.is_none().then_some(&table)),
     }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use oncesink_engine::internal::manual::SCHEMA_FILES;
 use oncesink_engine::{Record, command_hints};
 
 use crate::config::naming::suggests_identifier;
@@ -194,7 +195,7 @@ fn explain_unreadable(why: String, records: &[Record<'_>], csv_fields: &[String]
     if may_need_schema_file(first) {
         format!(
             "{why}. init cannot use that option, so write the configuration yourself, as \
-             docs/guides/schema-files.md shows. Then {} proposes the table",
+             {SCHEMA_FILES} shows. Then {} proposes the table",
             command_hints::command("preview --ddl")
         )
     } else if explain_binary(first).is_some() {

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use oncesink_engine::internal::manual::PARTLY_READ_OBJECTS;
 use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason};
@@ -11,8 +12,6 @@ use crate::config::FieldPath;
 use crate::config::quoting::toml_string;
 use crate::route::step::RecordResult;
 use crate::table::column::Table;
-
-const MANUAL: &str = "\"Partly read objects\" in docs/guides/columns.md";
 
 /// The paths of the first unread fields. Each list has at most one more than a message shows.
 #[derive(Default)]
@@ -36,7 +35,8 @@ impl<T: Table> Search<'_, '_, T> {
         let UnreadFields { rejected, undecided } = &self.found;
         if !rejected.is_empty() {
             let message = format!(
-                "no column is mapped to {}, and a table mapping has unknown_fields = \"error\" (see {MANUAL})",
+                "no column is mapped to {}, and a table mapping has unknown_fields = \"error\" (see \
+                 {PARTLY_READ_OBJECTS})",
                 listed(rejected)
             );
             return Err(Box::new(self.bad_record(Reason::UnknownField, message, &rejected[0])));
@@ -89,7 +89,11 @@ impl<T: Table> Search<'_, '_, T> {
             false => format!(", or drop that data with exclude = [{}]", entries.join(", ")),
         };
 
-        format!("{}: {cause} {}. {fix}{exclude}. See {MANUAL}", mapping.table.display(), listed(paths))
+        format!(
+            "{}: {cause} {}. {fix}{exclude}. See {PARTLY_READ_OBJECTS}",
+            mapping.table.display(),
+            listed(paths)
+        )
     }
 }
 

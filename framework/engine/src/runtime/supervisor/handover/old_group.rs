@@ -16,11 +16,9 @@ use crate::model::error::{Class, Failure, FailureCause};
 use crate::model::record::TopicPartition;
 use crate::model::store::{Identity, Starts, Store, TopicIdentity};
 use crate::runtime::supervisor::starts;
-use crate::util::command_hints::{RECOVERING_OFFSETS, quoted};
+use crate::util::command_hints::quoted;
+use crate::util::manual::{RECOVERING_OFFSETS, TAKING_OVER_OFFSETS};
 use crate::util::plural::counted;
-
-/// The section of the manual that says how to continue if the two groups disagree.
-const TAKEOVER_PAGE: &str = "docs/start/from-kafka-connect.md#how-the-offsets-are-taken-over";
 
 pub(in crate::runtime::supervisor) struct PredecessorGroup(pub(super) WatchedGroup);
 
@@ -158,7 +156,8 @@ impl PredecessorGroup {
             None => holders.map(|_| committed),
             Some(moved) => Err(self.0.refusal(&format!(
                 "has offsets that differ from those this sink started at: {moved}. Records that both have \
-                 read may be in the table twice. Check which of them the table has, and see {TAKEOVER_PAGE}"
+                 read may be in the table twice. Check which of them the table has, and see \
+                 {TAKING_OVER_OFFSETS}"
             ))),
         }
     }

@@ -9,6 +9,7 @@ use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
 use crate::model::store::Store;
 use crate::runtime::supervisor::starts::from_kafka;
+use crate::util::manual::REBUILDING;
 
 /// Returns a warning for each topic that the sink is about to read from its beginning, and of which it will
 /// get less than another group did. `topics` are the existing topics.
@@ -42,7 +43,7 @@ pub(super) async fn expired_history<S: Store>(
     let warning = |(topic, (group, offsets)): (Arc<str>, (String, i64))| {
         let message = format!(
             "Kafka has deleted {offsets} of the offsets that consumer group {group:?} has read. If this sink \
-             rebuilds that group's table, the new table will lack their rows. See docs/operations/rebuilding.md"
+             rebuilds that group's table, the new table will lack their rows. See {REBUILDING}"
         );
         (topic, message)
     };

@@ -10,9 +10,8 @@ use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
 use crate::model::store::{Store, copies};
 use crate::model::topics::Topics;
+use crate::util::manual::FILLED_TABLES;
 
-/// The section of the manual that lists the causes of a refusal, each with its remedy.
-const FILLED_TABLES: &str = "docs/guides/configuration.md#starting-on-a-table-with-rows";
 /// The SQLSTATEs for a missing privilege in Postgres, and in MySQL and MariaDB.
 const DENIED: [&str; 2] = ["42501", "42000"];
 

@@ -19,10 +19,10 @@ use crate::model::store::events::TableAccess;
 use crate::model::tables::{OtherGroupOffset, TargetTable};
 use crate::runtime::supervisor::starts;
 use crate::runtime::supervisor::table_owners::would_duplicate;
+use crate::util::manual::MOVING_A_TOPIC;
 
 /// The name that all custom statements have in the stored offsets.
 const CUSTOM_SQL: &str = "sql";
-const MOVING_A_TOPIC: &str = "docs/operations/moving.md#moving-a-topic-to-another-sink";
 
 /// The topics that other groups have written, each with its message.
 #[derive(Default)]

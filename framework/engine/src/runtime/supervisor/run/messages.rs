@@ -3,7 +3,7 @@
 use super::*;
 use crate::clients::kafka::ConsumerEvent;
 use crate::runtime::supervisor::state::{ClaimFinding, HaltCategory};
-use crate::util::command_hints::RECOVERING_OFFSETS;
+use crate::util::manual::RECOVERING_OFFSETS;
 use crate::util::units::show_duration;
 
 impl<S: Store> Supervisor<S> {

@@ -6,6 +6,7 @@ use crate::model::store::EventRow;
 use crate::model::store::events::EventKind;
 use crate::runtime::metrics::emit;
 use crate::util::command_hints;
+use crate::util::manual::BACKUPS;
 use crate::util::partition_log::log_partition;
 
 /// Logs a stored offset that changed although we did not write it, and returns the event to store.
@@ -22,7 +23,7 @@ pub(super) fn report_changed_offset(
         place,
         "{place}: the stored offset was {shown} and is now {found}; reading again from there. That is exact if \
          the rows changed together with the offset, as in a failover. If a dump is being loaded, stop the sink \
-         and load it again. To compare the tables with the topic, run: {verify}. See docs/operations/backups.md"
+         and load it again. To compare the tables with the topic, run: {verify}. See {BACKUPS}"
     );
 
     let (kind, reason) = if expected.is_none_or(|expected| found < expected) {

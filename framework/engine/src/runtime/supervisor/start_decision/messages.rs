@@ -8,7 +8,8 @@ use crate::model::record::TopicPartition;
 use crate::model::store::halts::HARMLESS_START;
 use crate::runtime::supervisor::handover::listed;
 use crate::runtime::supervisor::state::PartitionHalt;
-use crate::util::command_hints::{RECOVERING_OFFSETS, command, position_advice};
+use crate::util::command_hints::{command, position_advice};
+use crate::util::manual::RECOVERING_OFFSETS;
 
 impl StartGuard {
     /// Returns the refusal of a start because of the `held` topics. It names those that share the first one's
