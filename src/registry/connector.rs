@@ -11,8 +11,9 @@ use oncesink::internal::observer::{OffsetsSnapshot, StoreObserver};
 use oncesink::internal::store::SessionSharing;
 use oncesink::internal::store::StoredSinkName;
 use oncesink::internal::store::events::TableKeys;
-use oncesink::internal::tables::{TableWarning, check_keys};
+use oncesink::internal::tables::{check_keys, table_diagnostics};
 use oncesink::letters::{self, AcceptedRisks, DeadLetterFilter, RecordReadSettings, ReplayReport};
+use oncesink::plan::Diagnostic;
 use oncesink::store::operator_rules::CommandError;
 use oncesink::{
     ConfigSource, Failure, OperableStore, Sink, SinkError, SinkSettings, SinkTask, StartupCheckReport,
@@ -30,7 +31,7 @@ pub(crate) struct InspectedTargets {
     pub(crate) targets: Vec<(Arc<str>, String)>,
     /// The keys by which the topics find their rows.
     pub(crate) keys: Vec<TableKeys>,
-    pub(crate) warnings: BTreeSet<TableWarning>,
+    pub(crate) warnings: BTreeSet<Diagnostic>,
     /// Whether a table or some of its rows are refused until the session has a time zone.
     pub(crate) needs_time_zone: bool,
     pub(crate) sharing: SessionSharing,
@@ -307,7 +308,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
 
         Ok(InspectedTargets {
             keys: topics.iter().flat_map(|topic| opened.table_keys(topic)).collect(),
-            warnings: TableWarning::all(&opened, &targets),
+            warnings: table_diagnostics(&opened, &targets),
             needs_time_zone: topics.iter().any(|topic| opened.hazards(topic).needs_time_zone),
             targets,
             sharing,

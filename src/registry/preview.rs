@@ -59,7 +59,10 @@ pub(super) fn previewed<S: OperableStore, K: Sink<S>>(
 
     Ok(TopicPreview {
         managed,
-        alteration_warnings: alterations.iter().filter_map(|one| opened.alteration_warning(one)).collect(),
+        alteration_warnings: alterations
+            .iter()
+            .filter_map(|one| Some(opened.alteration_warning(one)?.to_string()))
+            .collect(),
         alterations,
         target: opened.target(topic),
         outlook: opened.outlook(topic, &fields),

@@ -1,5 +1,5 @@
-//! The oncesink command with custom sinks that call a procedure or decode their records. The tests in
-//! `tests/suite/example` run it to break the rules of a transaction and to read every format.
+//! The oncesink command with custom sinks that call a procedure, decode their records or report diagnostics.
+//! The tests in `tests/suite/example` run it, for example to break the rules of a transaction.
 
 #[path = "decoding/articles.rs"]
 mod articles;
@@ -11,6 +11,7 @@ mod mysql;
 mod payments;
 #[path = "hook/postgres.rs"]
 mod postgres;
+mod reporting;
 
 fn main() -> std::process::ExitCode {
     oncesink_cli::Command::bundled()
@@ -18,5 +19,6 @@ fn main() -> std::process::ExitCode {
         .with::<_, mysql::Bookings>()
         .with::<_, payments::Payments>()
         .with::<_, articles::Articles>()
+        .with::<_, reporting::Reporting>()
         .main()
 }

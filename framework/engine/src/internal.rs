@@ -150,8 +150,8 @@ pub mod tables {
     pub use crate::model::hazards::{CopiedTable, Hazard, HazardCondition, HazardousObject, TopicHazards};
     pub use crate::model::recorded_keys::{RecordedKeys, check_keys};
     pub use crate::model::tables::{
-        CONNECTOR_EVENT, DEFAULT_HANDLER_TARGET, GroupTargetTable, OtherGroupOffset, TableOwners,
-        TableWarning, TargetTable, target_tables,
+        CONNECTOR_EVENT, DEFAULT_HANDLER_TARGET, GroupTargetTable, NEEDS_REPLICA_MODE, OtherGroupOffset,
+        TableOwners, TargetTable, table_diagnostics, target_tables,
     };
 }
 

@@ -26,6 +26,7 @@ pub use clients::{kafka, schemas};
 pub use model::accounting::{Counts, Written};
 pub use model::batch::{Batch, Encoded, Part, RecordIter, Slice, SliceBuilder, SliceEnd};
 pub use model::dead_letter::DeadLetter;
+pub use model::diagnostic::{Diagnostic, Severity, Shown};
 pub use model::error::{BadRecord, Class, CommitFailure, DataError, Failure, Reason, SinkError};
 pub use model::preview::{Account, FieldPathMatch, MappingSummary, Origin, Preview, Touches};
 pub use model::record::{Headers, Record, TopicPartition};
@@ -40,6 +41,7 @@ pub use runtime::writer::ConfigSource;
 pub use services::operable::OperableStore;
 pub use services::{dead_letters as letters, entries, relay};
 pub use util::command_hints;
+pub use util::manual::ManualSection;
 /// The UUID type that the interface of stores uses.
 pub use uuid::Uuid;
 

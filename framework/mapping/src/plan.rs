@@ -7,7 +7,9 @@
 //! that its column cannot hold exactly makes the record bad.
 
 pub use oncesink_engine::internal::path::Path;
-pub use oncesink_engine::{Account, FieldPathMatch, MappingSummary, Origin, Preview};
+pub use oncesink_engine::{
+    Account, Diagnostic, FieldPathMatch, ManualSection, MappingSummary, Origin, Preview, Severity, Shown,
+};
 
 pub use crate::batch::changes::{Changes, RecordPosition, SelectedRows};
 pub use crate::batch::encode::{EncodedBatch, TopicMappings, WriteTarget, missing_rows, none_unmatched};

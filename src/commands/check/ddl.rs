@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use oncesink::config::{OnBadRecord, SinkSection};
 use oncesink::internal::offline::DdlPlan;
+use oncesink::plan::Diagnostic;
 use oncesink::{Part, Record};
 use serde::Serialize;
 
@@ -49,10 +50,10 @@ impl<'c> DdlCheck<'c> {
             self.failures.push(format!("{topic} could not be examined: {why}"));
             Vec::new()
         });
-        warnings.into_iter().map(|text| CheckFinding::warning("fields", topic, text)).collect()
+        warnings.iter().map(|warning| CheckFinding::warning("fields", topic, warning.to_string())).collect()
     }
 
-    async fn examine(&mut self, topic: &str, sample: &TopicSample) -> Result<Vec<String>, String> {
+    async fn examine(&mut self, topic: &str, sample: &TopicSample) -> Result<Vec<Diagnostic>, String> {
         let mut between = Vec::new();
         if sample.has_gaps() {
             let monitor = cluster::monitor(&self.context.config.kafka).map_err(|failed| failed.message)?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use oncesink::config::{OnBadRecord, SinkSection};
 use oncesink::internal::offline::without_advice;
-use oncesink::plan::{Account, FieldPathMatch, Preview};
+use oncesink::plan::{Account, FieldPathMatch, Preview, Severity, Shown};
 use oncesink::{BadRecord, Class, Part, Reason, Record, SinkError, command_hints};
 
 use super::report::CheckFinding;
@@ -129,6 +129,10 @@ pub(super) async fn mapping(
     if let Some(Ok(newest)) = &newest {
         add_new_warnings(&mut previewed.account, &newest.account);
     }
+    // For managed tables, the oldest and newest records have already decided this.
+    if let Some(failure) = previewed.account.failure().filter(|_| previewed.managed.is_empty()) {
+        return Some(CheckFinding::new("mapping", topic, Err(failure.to_string())));
+    }
 
     let schemas = Vec::from_iter(schemas_used(sink, &records));
     let subject = format!("{topic} -> {}", previewed.target);
@@ -137,11 +141,11 @@ pub(super) async fn mapping(
     // A record that will stop its partition matters more than one that will be skipped.
     bad.sort_by_key(|bad| sink.on_bad_record == OnBadRecord::Skip && bad.reason.is_skippable());
     let sampled = previewed.becomes.len();
-    let takeover =
-        if sink.start_group.is_some() { previewed.account.takeover_warnings.clone() } else { Vec::new() };
-    let has_warnings = !takeover.is_empty()
-        || !previewed.account.misread.is_empty()
-        || !previewed.account.envelope_warnings.is_empty();
+    if sink.start_group.is_none() {
+        previewed.account.diagnostics.retain(|one| one.shown != Shown::AtTakeover);
+    }
+    let takeover = Vec::from_iter(previewed.account.shown(Shown::AtTakeover).map(ToString::to_string));
+    let has_warnings = previewed.account.diagnostics.iter().any(|one| one.severity == Severity::Warning);
     let records = match sampled {
         0 => {
             let text = [takeover, vec!["no records to sample yet".to_owned(), outlook.way]].concat();
@@ -364,9 +368,9 @@ async fn preview_newest(
 
 /// Adds the warnings that a single one of the newest records proves, and that the next records lack.
 fn add_new_warnings(next: &mut Account, newest: &Account) {
-    for warning in &newest.envelope_warnings {
-        if next.envelope_warnings.iter().all(|(name, _)| *name != warning.0) {
-            next.envelope_warnings.push(warning.clone());
+    for warning in newest.shown(Shown::Always) {
+        if next.shown(Shown::Always).all(|known| known.name() != warning.name()) {
+            next.diagnostics.push(warning.clone());
         }
     }
 }

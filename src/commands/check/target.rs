@@ -7,8 +7,8 @@ use oncesink::config::SinkSection;
 use oncesink::entries::TargetCheck;
 use oncesink::internal::store::halts::{HaltKind, IF_RENAMED, UNDO_OR_OWN_GROUP};
 use oncesink::internal::store::{StoredSinkName, StoredState};
-use oncesink::internal::tables::TableWarning;
 use oncesink::internal::{DeliveryGuarantee, TopicIdSupport};
+use oncesink::plan::{Diagnostic, Severity};
 use oncesink::store::operator_rules::{CommandError, StatusRow, StoreCheckReport};
 use oncesink::{SinkError, command_hints};
 
@@ -222,8 +222,9 @@ fn describe_server(store: &StoreCheckReport, targets: &[TopicTarget]) -> String 
     format!("{}{encryption}{role}; {}", store.server_version, routes.join(", "))
 }
 
-fn table_finding(warning: TableWarning) -> CheckFinding {
-    CheckFinding::new("table", warning.table, Ok(warning.message)).warning_if(!warning.is_note)
+fn table_finding(warning: Diagnostic) -> CheckFinding {
+    CheckFinding::new("table", &warning.subject, Ok(warning.to_string()))
+        .warning_if(warning.severity != Severity::Note)
 }
 
 /// Describes the partitions that wait for an operator. The text is empty, or begins with a semicolon.

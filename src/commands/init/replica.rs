@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use oncesink::config::SinkSection;
+use oncesink::internal::tables::NEEDS_REPLICA_MODE;
 
 use super::topics::SampledTopic;
 use crate::commands::operator_name;
@@ -39,7 +40,8 @@ impl ExistingCopies {
             match connector.inspect(sink, &[Arc::clone(&topic.name)], &who).await {
                 Ok(inspected) => {
                     found.count += 1;
-                    found.needs_replica_mode |= inspected.warnings.iter().any(|one| one.needs_replica_mode);
+                    found.needs_replica_mode |=
+                        inspected.warnings.iter().any(|one| one.code == NEEDS_REPLICA_MODE);
                 }
                 Err(failed) => error = error.or(Some(failed)),
             }

@@ -111,7 +111,7 @@ async fn pending_statements(context: &CommandContext, sink: &SinkSection) -> Res
     for (topic, parts) in samples(context, sink).await? {
         let previewed = previewed(context, sink, &topic, &parts).await?;
         if previewed.alterations.is_empty() {
-            let why = previewed.account.without_schema.unwrap_or_else(|| "nothing".to_owned());
+            let why = previewed.account.failure().map_or_else(|| "nothing".to_owned(), ToString::to_string);
             text += &comment(&format!("{topic}: {why}"));
         }
         for alteration in previewed.alterations {
@@ -175,7 +175,11 @@ pub(crate) async fn check_pending_statements(
         }
         remarks.push(format!("will run {}", alteration.line().trim_end_matches(';')));
     }
-    previewed.account.without_schema.map_or(Ok((remarks, previewed.alteration_warnings)), Err)
+    previewed
+        .account
+        .failure()
+        .map(ToString::to_string)
+        .map_or(Ok((remarks, previewed.alteration_warnings)), Err)
 }
 
 /// Allows the sink to create the dropped tables of a topic again, after a `reset` of the whole topic. Returns

@@ -1,6 +1,7 @@
 //! The examples, built by `cargo test` and run on real servers.
 
 mod decoding;
+mod diagnostics;
 mod docs;
 mod event_types;
 mod file_store;

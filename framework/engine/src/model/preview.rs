@@ -6,6 +6,7 @@
 use std::any::Any;
 use std::sync::Arc;
 
+use crate::model::diagnostic::{Diagnostic, Severity, Shown};
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::store::events::NewField;
@@ -32,17 +33,10 @@ pub struct Account {
     pub has_conditions: bool,
     /// The table mappings whose `when` filter matches none of the records.
     pub unmet: Vec<String>,
-    /// A warning for when the configuration derives tables from a schema, but none of the records has one.
-    pub without_schema: Option<String>,
     /// Whether the values of some column can be read in two ways, which only a sample can tell apart.
     pub has_ambiguous_columns: bool,
-    /// The columns whose sampled values are probably misread, each with a warning that gives the fix.
-    pub misread: Vec<(String, String)>,
-    /// Named warnings that need only a single record, such as those about Kafka Connect envelopes.
-    #[doc(hidden)]
-    pub envelope_warnings: Vec<(String, String)>,
-    /// Warnings that apply only if the sink continues the tables of another program.
-    pub takeover_warnings: Vec<String>,
+    /// The other findings about the mappings, such as values that are probably misread.
+    pub diagnostics: Vec<Diagnostic>,
 }
 
 /// How many sampled records have a configured field path.
@@ -72,43 +66,48 @@ impl Account {
     /// Returns the warnings for the user, such as field paths that no record has and fields that are dropped.
     /// Each warning is paired with a name that identifies it, so that it can be logged only once.
     pub fn remarks(&self) -> Vec<(String, String)> {
-        let missing = self.places.iter().filter(|met| met.is_missing());
-        let mut remarks: Vec<(String, String)> = missing
-            .map(|met| {
-                let key = match &met.option {
-                    Some(option) => option.clone(),
-                    None if met.column.is_empty() => "rows".to_owned(),
-                    None => format!("columns.{}", met.column),
-                };
-                (key.clone(), format!("{key}: {met}"))
-            })
-            .collect();
+        self.about_sample().iter().map(|diagnostic| (diagnostic.name(), diagnostic.to_string())).collect()
+    }
 
-        remarks.extend(self.without_schema.clone().map(|text| ("schema".to_owned(), text)));
-        remarks.extend(self.misread.iter().chain(&self.envelope_warnings).cloned());
+    /// Returns all findings about the sample, including those that the other fields imply.
+    pub(crate) fn about_sample(&self) -> Vec<Diagnostic> {
+        let missing = self.places.iter().filter(|met| met.is_missing());
+        let mut found = Vec::from_iter(missing.map(FieldPathMatch::warning));
+        found.extend(self.diagnostics.iter().filter(|one| one.shown != Shown::AtTakeover).cloned());
 
         if !self.unmet.is_empty() {
             let sections = names::list(self.unmet.iter().map(String::as_str));
-            remarks.push((
-                "when".to_owned(),
-                format!(
-                    "when: no sampled record matches {sections}; unless such records are rare, compare the \
-                 field path and the value in the condition with the records"
-                ),
-            ));
+            let message = format!(
+                "when: no sampled record matches {sections}; unless such records are rare, compare the field \
+                 path and the value in the condition with the records"
+            );
+            let warning = Diagnostic::warning("unmatched_mapping", message).about("when");
+            found.push(warning.with_shown(Shown::WithLargeSample));
         }
 
         if !self.left_out.is_empty() {
             let names = names::list(self.left_out.iter().map(String::as_str));
-            let text = format!(
+            let message = format!(
                 "no column is mapped to {names}: set unknown_fields = \"column:<json column>\" to keep these \
                  fields, \"error\" to reject such records, or \"ignore\" to drop the fields without this \
                  warning"
             );
-            remarks.push((format!("unknown_fields {names}"), text));
+            found.push(Diagnostic::warning("unmapped_fields", message).about(names));
         }
 
-        remarks
+        found
+    }
+
+    /// Returns those of the [`diagnostics`](Self::diagnostics) that have this rule for when they are shown.
+    pub fn shown(&self, shown: Shown) -> impl Iterator<Item = &Diagnostic> {
+        self.diagnostics.iter().filter(move |one| one.shown == shown)
+    }
+
+    /// Returns the first finding about the sample that fails `check`.
+    pub fn failure(&self) -> Option<&Diagnostic> {
+        self.diagnostics
+            .iter()
+            .find(|one| one.severity == Severity::FailsCheck && one.shown != Shown::AtTakeover)
     }
 }
 
@@ -121,6 +120,18 @@ impl FieldPathMatch {
     /// Returns whether some records could have the path, but none does.
     pub fn is_missing(&self) -> bool {
         self.found == 0 && self.of > 0
+    }
+
+    /// Returns the warning for a path that is missing.
+    fn warning(&self) -> Diagnostic {
+        let key = match &self.option {
+            Some(option) => option.clone(),
+            None if self.column.is_empty() => "rows".to_owned(),
+            None => format!("columns.{}", self.column),
+        };
+        Diagnostic::warning("missing_path", format!("{key}: {self}"))
+            .about(key)
+            .with_shown(Shown::WithLargeSample)
     }
 }
 
@@ -245,5 +256,45 @@ impl Origin {
             "SELECT * FROM {table} WHERE {topic}{partition} = {} AND {offset} >= {} AND {offset} < {}",
             place.partition, offsets.from, offsets.to
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::util::manual::NULL_OBJECTS;
+
+    #[test]
+    fn a_sample_reports_everything_except_the_warnings_of_a_takeover() {
+        let missing = FieldPathMatch::new("id".into(), "value.id".into(), 0, 3, String::new());
+        let mut account = Account::new(vec![missing], vec!["key.a".into()]);
+        account.unmet = vec!["table mapping 1".into()];
+        account.diagnostics = vec![
+            Diagnostic::warning("zone", "shifted").with_shown(Shown::AtTakeover),
+            Diagnostic::warning("own", "found").about("id").with_advice("Fix it").with_manual(NULL_OBJECTS),
+        ];
+
+        let found = Vec::from_iter(account.about_sample().into_iter().map(|one| (one.code, one.shown)));
+        let expected = [
+            ("missing_path", Shown::WithLargeSample),
+            ("own", Shown::Always),
+            ("unmatched_mapping", Shown::WithLargeSample),
+            ("unmapped_fields", Shown::Always),
+        ];
+        assert_eq!(found, expected);
+
+        let text = "found. Fix it. See \"Null objects\" in docs/guides/json.md";
+        assert_eq!(account.remarks()[1], ("own id".to_owned(), text.to_owned()));
+    }
+
+    #[test]
+    fn only_a_diagnostic_of_the_highest_severity_is_a_failure() {
+        let of = |severity| Diagnostic::warning("own", "found").with_severity(severity);
+        let mut account =
+            Account { diagnostics: vec![of(Severity::Note), of(Severity::Warning)], ..Account::default() };
+        assert_eq!(account.failure(), None);
+
+        account.diagnostics.push(of(Severity::FailsCheck));
+        assert_eq!(account.failure(), Some(&of(Severity::FailsCheck)));
     }
 }

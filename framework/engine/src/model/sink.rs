@@ -26,6 +26,7 @@ use serde::de::DeserializeOwned;
 
 use crate::model::accounting::Written;
 use crate::model::batch::{Batch, Encoded};
+use crate::model::diagnostic::Diagnostic;
 use crate::model::error::SinkError;
 use crate::model::hazards::TopicHazards;
 use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
@@ -33,7 +34,7 @@ use crate::model::record::Record;
 use crate::model::recorded_keys::RecordedKeys;
 use crate::model::store::Store;
 use crate::model::store::events::TableKeys;
-use crate::model::tables::{Foreseen, Managed, TableAlteration, TableWarning};
+use crate::model::tables::{Foreseen, Managed, TableAlteration};
 
 /// The kind of SQL statements that a sink runs in its transactions. It decides how strictly the store must
 /// protect a transaction from them.
@@ -369,7 +370,7 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// Returns a warning to log after a managed table has been changed. Call this on the sink that
     /// [`Sink::foresee`] returned, because that one knows the changed table.
     #[doc(hidden)]
-    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String> {
+    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<Diagnostic> {
         let _ = alteration;
         None
     }
@@ -385,7 +386,7 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// source tables that they replicate. `written` has all tables of the sink, including those of topics
     /// that it was not opened for.
     #[doc(hidden)]
-    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
+    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<Diagnostic> {
         let _ = (topic, written);
         Vec::new()
     }

@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
+use crate::model::diagnostic::Diagnostic;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::recorded_keys::RecordedKeys;
@@ -251,35 +252,19 @@ impl TableOwners {
     }
 }
 
-/// Something in a table's definition that does not fit its mapping, but does not prevent a start.
+/// The code of a warning about a table whose fix is replica mode.
 #[doc(hidden)]
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
-pub struct TableWarning {
-    pub table: String,
-    /// The object, its effect and the fix.
-    pub message: String,
-    /// Whether the fix is replica mode.
-    pub needs_replica_mode: bool,
-    /// Whether the message only says how the table is written, and nothing is wrong.
-    pub is_note: bool,
-}
+pub const NEEDS_REPLICA_MODE: &str = "needs_replica_mode";
 
-impl TableWarning {
-    pub fn new(table: &str, message: String, needs_replica_mode: bool) -> Self {
-        Self { table: table.to_owned(), message, needs_replica_mode, is_note: false }
-    }
-
-    #[must_use]
-    pub fn into_note(self) -> Self {
-        Self { is_note: true, ..self }
-    }
-
-    /// Returns the distinct warnings of a sink. `targets` has all of its topics, each with its target.
-    pub fn all<S: Store, K: Sink<S>>(sink: &K, targets: &[(Arc<str>, String)]) -> BTreeSet<Self> {
-        let written = targets.iter().flat_map(|(_, target)| target_tables(target)).collect();
-        targets.iter().flat_map(|(topic, _)| sink.table_warnings(topic, &written)).collect()
-    }
+/// Returns the distinct warnings and notes about a sink's tables, whose subjects are the tables. `targets` has
+/// all topics of the sink, each with its target.
+#[doc(hidden)]
+pub fn table_diagnostics<S: Store, K: Sink<S>>(
+    sink: &K,
+    targets: &[(Arc<str>, String)],
+) -> BTreeSet<Diagnostic> {
+    let written = targets.iter().flat_map(|(_, target)| target_tables(target)).collect();
+    targets.iter().flat_map(|(topic, _)| sink.table_warnings(topic, &written)).collect()
 }
 
 /// Splits the [target](crate::Sink::target) of a table sink into the names of its tables.

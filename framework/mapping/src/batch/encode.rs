@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use oncesink_engine::internal::unknown_fields::NewField;
-use oncesink_engine::{BadRecord, Batch, Class, Failure, Reason, SinkError, Written};
+use oncesink_engine::{BadRecord, Batch, Class, Diagnostic, Failure, Reason, SinkError, Written};
 
 use super::changes::{Changes, RecordPosition};
 use super::equal_keys::EqualKeys;
@@ -38,7 +38,7 @@ pub struct TopicMappings<T> {
     /// reported at once. A database may reject the delete, and the update is then valid.
     pub(crate) leaves_missing_rows_to_database: bool,
     /// The warnings for the DDL that these mappings assume to have run, by the text of its statements.
-    pub(crate) alteration_warnings: BTreeMap<String, String>,
+    pub(crate) alteration_warnings: BTreeMap<String, Diagnostic>,
     /// The columns that this DDL adds for each topic, each with the text of its statements.
     pub(crate) added_columns: BTreeMap<String, Vec<(String, NewField)>>,
 }

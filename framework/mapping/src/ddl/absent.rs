@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncesink_engine::{Reason, Record, command_hints};
+use oncesink_engine::{Diagnostic, Reason, Record, Severity, command_hints};
 
 use crate::config::FieldPath;
 use crate::config::TableMappingSection;
@@ -118,7 +118,7 @@ fn manual_ddl_hint() -> String {
 impl<T: Table> TopicRoutes<T> {
     /// Returns a warning if the records have rows for mappings that need a schema, but none of those rows has
     /// one.
-    pub(crate) fn without_schema(&self, records: &[Record<'_>]) -> Option<String> {
+    pub(crate) fn without_schema(&self, records: &[Record<'_>]) -> Option<Diagnostic> {
         let needs = |mapping: &Mapping<T>| mapping.absent.is_some() || mapping.section.adds_columns;
         self.mappings().find(|mapping| needs(mapping))?;
 
@@ -141,11 +141,12 @@ impl<T: Table> TopicRoutes<T> {
             }
         }
 
-        Some(format!(
-            "{} needs a schema, and these records have none, so column types cannot be inferred safely. \
-             Remove this option; {}",
-            key?,
-            manual_ddl_hint()
-        ))
+        let message = format!(
+            "{} needs a schema, and these records have none, so column types cannot be inferred safely",
+            key?
+        );
+        let warning = Diagnostic::warning("without_schema", message).about("schema");
+        let advice = format!("Remove this option; {}", manual_ddl_hint());
+        Some(warning.with_advice(advice).with_severity(Severity::FailsCheck))
     }
 }

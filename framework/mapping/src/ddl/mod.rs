@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 use oncesink_engine::internal::unknown_fields::{FieldOutcome, NewField};
 use oncesink_engine::tables::{Foreseen, Managed, TableAlteration};
-use oncesink_engine::{Class, Failure, Record};
+use oncesink_engine::{Class, Diagnostic, Failure, Record};
 
 use self::columns::ColumnTypeEvidence;
 use self::sql::TableLayout;
@@ -44,7 +44,7 @@ struct RequiredTableLayout<'m, T> {
     mapping: &'m Mapping<T>,
     layout: Result<TableLayout, String>,
     /// What the operator should know once the columns have been added.
-    warning: Option<String>,
+    warning: Option<Diagnostic>,
 }
 
 /// The index of a table mapping, with the schemas of a row and of its record key.

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
-use oncesink_engine::{Record, SinkError};
+use oncesink_engine::{Diagnostic, Record, SinkError};
 
 use super::advice::ColumnAdvice;
 use super::columns::ColumnTypeEvidence;
@@ -51,7 +51,7 @@ pub trait DdlPlan: Send + Sync {
 
     /// Returns a warning for each table in which these records leave columns empty, although some of their
     /// fields have no column.
-    fn unfilled_column_warnings(&self, topic: &str, records: &[Record<'_>]) -> Vec<String>;
+    fn unfilled_column_warnings(&self, topic: &str, records: &[Record<'_>]) -> Vec<Diagnostic>;
 
     /// Begins a survey of each column in which a topic's mappings collect unknown fields. `promoted` has the
     /// fields that are to get their own columns.
@@ -143,7 +143,7 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
         Ok(Box::new(plan))
     }
 
-    fn unfilled_column_warnings(&self, topic: &str, records: &[Record<'_>]) -> Vec<String> {
+    fn unfilled_column_warnings(&self, topic: &str, records: &[Record<'_>]) -> Vec<Diagnostic> {
         // The check of the target reports a mapping that does not fit its table.
         let Ok(mappings) = self.compile(topic) else { return Vec::new() };
         mappings.topic(topic).map(|routes| unfilled::warnings(routes, records)).unwrap_or_default()

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use oncesink_engine::Record;
 use oncesink_engine::internal::manual::EMPTY_COLUMNS;
 use oncesink_engine::internal::names;
+use oncesink_engine::{Diagnostic, Record};
 
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
@@ -27,7 +27,7 @@ struct TableSample {
 }
 
 /// Returns a warning for each table that has both unfilled columns and unused fields.
-pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<String> {
+pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {
     let arena = RecordArena::default();
     let mut router = RecordRouter::new(topic, &arena);
     let mut builders = BTreeMap::new();
@@ -87,19 +87,26 @@ impl TableSample {
         }
     }
 
-    fn warning(&self, table: &str) -> Option<String> {
+    fn warning(&self, table: &str) -> Option<Diagnostic> {
         let unfilled = self.is_filled.iter().filter(|(_, is_filled)| !**is_filled);
         let unfilled = Vec::from_iter(unfilled.map(|(column, _)| column.as_str()));
         if unfilled.is_empty() || self.unused_fields.is_empty() {
             return None;
         }
 
-        Some(format!(
+        let message = format!(
             "no sampled record fills these columns of {table}, which have no default: {}. These fields have no \
-             column: {}. If they hold the data for those columns, map them instead of adding columns or \
-             ignoring them. See {EMPTY_COLUMNS}",
+             column: {}",
             names::list(unfilled.into_iter()),
             names::list(self.unused_fields.iter().map(String::as_str))
-        ))
+        );
+        let advice =
+            "If they hold the data for those columns, map them instead of adding columns or ignoring them";
+        Some(
+            Diagnostic::warning("unfilled_columns", message)
+                .about(table)
+                .with_advice(advice)
+                .with_manual(EMPTY_COLUMNS),
+        )
     }
 }

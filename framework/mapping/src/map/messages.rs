@@ -1,12 +1,12 @@
-//! Builds the messages about fields that have no column, and defines [`NamedWarning`].
+//! Builds the messages about fields that have no column, and the warnings about a table or a column.
 //!
 //! A message names fields, but never quotes a value.
 
 use std::borrow::Cow;
 
-use oncesink_engine::command_hints;
 use oncesink_engine::internal::manual::CHANGING_A_PIPELINE;
 use oncesink_engine::internal::names;
+use oncesink_engine::{Diagnostic, command_hints};
 
 use super::mapping::Mapping;
 use super::projection::{UnmappedFieldPart, UnmappedFields, paths};
@@ -19,18 +19,20 @@ use crate::decode::json;
 use crate::table::column::Table;
 use crate::value::Value;
 
-/// A warning about sampled records.
-#[derive(Clone, PartialEq)]
-pub(crate) struct NamedWarning {
-    /// Identifies the warning, so that it is logged only once.
-    pub(crate) name: String,
-    pub(crate) text: String,
-}
+impl<T: Table> Mapping<T> {
+    /// Creates a warning whose subject is the table, for its definition.
+    pub(crate) fn table_warning(&self, code: &'static str, message: String) -> Diagnostic {
+        Diagnostic::warning(code, message).about(self.table.display())
+    }
 
-impl NamedWarning {
-    /// Returns the form that the public API uses.
-    pub(crate) fn into_pair(self) -> (String, String) {
-        (self.name, self.text)
+    /// Returns a text such as `column public.orders.id`.
+    pub(crate) fn describe_column(&self, column: usize) -> String {
+        format!("column {}.{}", self.table.display(), self.table.columns()[column].name)
+    }
+
+    /// Creates a warning whose message begins with a column.
+    pub(crate) fn column_warning(&self, code: &'static str, column: usize, finding: &str) -> Diagnostic {
+        Diagnostic::warning(code, format!("{}: {finding}", self.describe_column(column)))
     }
 }
 

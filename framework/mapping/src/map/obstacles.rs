@@ -3,8 +3,7 @@
 //! Invariant: only a missing policy prevents a start, because the sink would lose changes without an error.
 //! With any other obstacle, it may still be able to write other records.
 
-use oncesink_engine::Failure;
-use oncesink_engine::internal::tables::TableWarning;
+use oncesink_engine::{Diagnostic, Failure};
 
 use super::mapping::Mapping;
 use crate::table::column::Table;
@@ -18,8 +17,8 @@ impl<T: Table> Mapping<T> {
         require_policies(&self.table.display(), self.table.objects(), is_needed)
     }
 
-    pub(crate) fn obstacles(&self) -> impl Iterator<Item = TableWarning> {
-        let warning = |message| TableWarning::new(&self.table.display(), message, false);
+    pub(crate) fn obstacles(&self) -> impl Iterator<Item = Diagnostic> {
+        let warning = |message| self.table_warning("obstacle", message);
         let objects = self.table.objects().iter().filter_map(move |object| match object {
             TableObject::UnusableType { column, fix } => Some(warning(format!(
                 "the type of column {column} is in a schema that the role may not use, so a record with a value \
@@ -54,7 +53,8 @@ impl<T: Table> Mapping<T> {
             _ => None,
         });
 
-        objects.chain(self.insert_only_warnings().into_iter().map(warning))
+        let triggers = self.insert_only_warnings().into_iter();
+        objects.chain(triggers.map(|message| self.table_warning("insert_only_trigger", message)))
     }
 
     /// Returns whether the mapping looks for existing rows by a key that does not include this generated

@@ -6,8 +6,9 @@
 //!
 //! Invariant: a change that follows a snapshot event is never ignored because of that event's position.
 
+use oncesink_engine::Diagnostic;
+
 use super::mapping::Mapping;
-use super::messages::NamedWarning;
 use super::source::ColumnSource;
 use crate::dialect::capability::Class;
 use crate::route::step::{RowAction, RowStep};
@@ -68,16 +69,16 @@ impl<T: Table> Mapping<T> {
         Value::Formatted { json, reading: None, uses_zone: false }
     }
 
-    /// Returns the warning for events that [hide their snapshots](RowStep::hides_snapshots), with a name that
-    /// identifies the warning.
-    pub(crate) fn hidden_snapshot_warning(&self) -> NamedWarning {
+    /// Returns the warning for events that [hide their snapshots](RowStep::hides_snapshots).
+    pub(crate) fn hidden_snapshot_warning(&self) -> Diagnostic {
         let place = format!("option newer of table {}", self.table.display());
         let text = format!(
             "{place}: the sampled events have no __op, so snapshot events cannot be recognized. A change \
-             that is in progress when a snapshot begins can then be lost. Add op to add.fields in the source \
-             connector's ExtractNewRecordState transform"
+             that is in progress when a snapshot begins can then be lost"
         );
-        NamedWarning { name: place, text }
+        Diagnostic::warning("hidden_snapshots", text)
+            .about(place)
+            .with_advice("Add op to add.fields in the source connector's ExtractNewRecordState transform")
     }
 }
 

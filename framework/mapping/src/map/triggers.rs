@@ -1,7 +1,7 @@
 //! Decides whether a mapping's records must reach the triggers of its table singly, and explains that to
 //! users.
 
-use oncesink_engine::internal::tables::TableWarning;
+use oncesink_engine::{Diagnostic, Severity};
 
 use super::mapping::Mapping;
 use crate::config::TableMappingSection;
@@ -65,7 +65,7 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Returns the line that says how a table with triggers is written.
-    pub(crate) fn describe_triggers(&self, may_merge_rows: bool) -> Option<TableWarning> {
+    pub(crate) fn describe_triggers(&self, may_merge_rows: bool) -> Option<Diagnostic> {
         let behaviour = self.table.behaviour();
         let fired = names(behaviour.fired_triggers(&self.section));
         let unknown = names(self.unknown_row_triggers());
@@ -110,15 +110,15 @@ impl<T: Table> Mapping<T> {
         let statement_triggers =
             behaviour.fired_triggers(&self.section).filter(|trigger| !trigger.is_for_each_row);
         let statement_triggers = names(statement_triggers);
-        let warning = |message| TableWarning::new(&self.table.display(), message, false);
         Some(if unknown.is_empty() || !self.is_folded() || statement_triggers.is_empty() {
-            warning(message).into_note()
+            self.table_warning("triggers", message).with_severity(Severity::Note)
         } else {
-            warning(format!(
-                "{message}. Statement triggers ({statement_triggers}) can therefore fire for every row. If \
-                 the triggers need only the latest values, set harmless_triggers = true in the table \
-                 mapping, with which they miss the earlier changes of a key in a batch"
-            ))
+            message +=
+                &format!(". Statement triggers ({statement_triggers}) can therefore fire for every row");
+            self.table_warning("statement_triggers", message).with_advice(
+                "If the triggers need only the latest values, set harmless_triggers = true in the table mapping, \
+                 with which they miss the earlier changes of a key in a batch",
+            )
         })
     }
 

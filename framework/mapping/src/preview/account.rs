@@ -15,9 +15,10 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use oncesink_engine::internal::path::Path;
-use oncesink_engine::{Account, FieldPathMatch, Reason, Record};
+use oncesink_engine::{Account, Diagnostic, FieldPathMatch, Reason, Record, Shown};
 
 use super::ambiguous::{self, MisreadDetector};
+use super::conditions::MISSING_CONDITION_PATH;
 use super::notations::NotationDetector;
 use super::path_root::{PathRoot, add_name, describe_alternatives};
 use crate::batch::encode::TopicMappings;
@@ -27,7 +28,6 @@ use crate::decode::change_tools::change_tool;
 use crate::decode::json::fields;
 use crate::decode::key::RecordKey;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
-use crate::map::messages::NamedWarning;
 use crate::map::projection::paths as dotted_paths;
 use crate::map::source::ColumnSource;
 use crate::replica::binlog::SampledChanges;
@@ -54,7 +54,7 @@ struct TopicSample<'r> {
     /// The unread fields of the keys, to which an explicit `unknown_fields` would apply.
     left_out: Vec<String>,
     /// The warnings about change events without rows.
-    dropped: Vec<NamedWarning>,
+    dropped: Vec<Diagnostic>,
     /// Whether the records are the change events of a tool such as Debezium.
     are_change_events: bool,
 }
@@ -87,7 +87,7 @@ struct MappingSample<'r> {
     /// Whether an event does not say if it is part of a snapshot, although the option `newer` must know that.
     hides_snapshots: bool,
     /// The warning that neither the source nor the target applies cascading foreign keys.
-    lost_cascades: Option<NamedWarning>,
+    lost_cascades: Option<Diagnostic>,
 }
 
 impl<T: Table> TopicMappings<T> {
@@ -111,23 +111,22 @@ impl<T: Table> TopicMappings<T> {
         warnings.extend(super::incomplete::warnings(topic, records));
         warnings.extend(super::cleared::warnings(topic, records));
 
-        let mut envelope_warnings = Vec::from_iter(super::envelopes::warning(topic, records));
-        envelope_warnings.extend(sample.dropped);
-        envelope_warnings.extend(super::evident::warnings(topic, records));
-        envelope_warnings.extend(super::conditions::warnings(topic, records));
+        // These need no large sample.
+        let mut proven = Vec::from_iter(super::envelopes::warning(topic, records));
+        proven.extend(sample.dropped);
+        proven.extend(super::evident::warnings(topic, records));
+        proven.extend(super::conditions::warnings(topic, records));
 
         // A missing path of `delete_when` has two warnings of the same name if `exists` tests it.
-        warnings.retain(|warning| envelope_warnings.iter().all(|other| other.name != warning.name));
+        warnings.retain(|warning| proven.iter().all(|other| other.name() != warning.name()));
+        let likely = topic.without_schema(records).into_iter().chain(warnings);
 
         let used_field_count = sample.is_field_used.values().filter(|is_used| **is_used).count();
         let total_field_count = sample.is_field_used.len();
 
-        // The field `misread` has all warnings about the mappings, and not only those about misread values.
         let mut report = Account::new(path_matches, sample.left_out);
         report.fields = Some((used_field_count, total_field_count));
-        report.misread = warnings.into_iter().map(NamedWarning::into_pair).collect();
-        report.envelope_warnings = envelope_warnings.into_iter().map(NamedWarning::into_pair).collect();
-        report.without_schema = topic.without_schema(records);
+        report.diagnostics = likely.map(|one| one.with_shown(Shown::WithLargeSample)).chain(proven).collect();
         if !records.is_empty() {
             report.unmet = unmatched_mappings(topic, &sample.sections, sample.are_change_events);
         }
@@ -152,7 +151,7 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
         || super::conditions::needs_sample(topic)
         || super::cleared::needs_sample(topic);
     // A sink that continues another program's table must use the same time zone as that program.
-    report.takeover_warnings = topic.mappings().filter_map(ambiguous::zone_warning).collect();
+    report.diagnostics.extend(topic.mappings().filter_map(ambiguous::zone_warning));
 }
 
 /// Returns whether a mapping can have one of these problems, which only records reveal:
@@ -242,7 +241,7 @@ impl<'r> TopicSample<'r> {
         dropped_in_key(step).iter().for_each(|path| add_name(&mut self.left_out, path));
 
         let warning = super::dropped::warning(step);
-        let warning = warning.filter(|new| self.dropped.iter().all(|known| known.name != new.name));
+        let warning = warning.filter(|new| self.dropped.iter().all(|known| known.subject != new.subject));
         self.dropped.extend(warning);
     }
 }
@@ -343,7 +342,7 @@ impl<'r> MappingSample<'r> {
     }
 
     /// Returns the warnings about values that the mapping may misread or lose.
-    fn warnings<T: Table>(&self, topic: &TopicRoutes<T>, mapping: &Mapping<T>) -> Vec<NamedWarning> {
+    fn warnings<T: Table>(&self, topic: &TopicRoutes<T>, mapping: &Mapping<T>) -> Vec<Diagnostic> {
         let mut warnings = Vec::new();
         warnings.extend(self.misread_values.warnings(mapping));
         warnings.extend(self.notations.warnings(mapping));
@@ -362,7 +361,7 @@ impl<'r> MappingSample<'r> {
     }
 
     /// Returns a warning if no sampled value has this field path of `delete_when`.
-    fn absent_delete_path_warning(&self, path: &FieldPath) -> Option<NamedWarning> {
+    fn absent_delete_path_warning(&self, path: &FieldPath) -> Option<Diagnostic> {
         let FieldPath::Record(Path::Value(names)) = path else { return None };
         if self.values.is_empty() || self.values.iter().any(|value| value.has(names)) {
             return None;
@@ -373,7 +372,7 @@ impl<'r> MappingSample<'r> {
              wrong rows are deleted ({})",
             describe_alternatives(path, names, &self.values)
         );
-        Some(NamedWarning { name: format!("delete_when {path}"), text })
+        Some(Diagnostic::warning(MISSING_CONDITION_PATH, text).about(format!("delete_when {path}")))
     }
 
     /// Returns how many records have the field path of the option `rows`, and that of each column.

@@ -7,6 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use oncesink_engine::{Diagnostic, Shown};
+
 use crate::convert::options::EpochUnitOption;
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, is_hex, leading_zeros};
 use crate::decode::arena::RecordArena;
@@ -19,7 +21,6 @@ use crate::decode::object::ObjectReader;
 use crate::decode::schema::{Encoding, LogicalType};
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
-use crate::map::messages::NamedWarning;
 use crate::map::row_fields::RowFields;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
@@ -55,7 +56,7 @@ pub(crate) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (u
 
 /// Warns if the mapping reads times without an offset in a zone that `import` has assumed, while other clients
 /// of the server use another one. A sink that continues their table would shift the new rows against the old.
-pub(crate) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<String> {
+pub(crate) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<Diagnostic> {
     let server = mapping.table.server_zone()?;
     let is_mistaken = |zone: &Zone| match zone.fixed_offset() {
         Some(0) => server != "UTC",
@@ -73,13 +74,12 @@ pub(crate) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<String> {
         Ok(_) => format!("set zone = {server:?}"),
         Err(_) => "set zone to the IANA name of the server's zone".to_owned(),
     };
-    Some(format!(
-        "column {}.{}: times without an offset are read in another zone, but the server's default time zone is \
-         {server}. Kafka Connect writes them in the server's zone, so new rows would be shifted against its \
-         rows. To continue as it did, {fix}",
-        mapping.table.display(),
-        mapping.table.columns()[column].name
-    ))
+    let finding = format!(
+        "times without an offset are read in another zone, but the server's default time zone is {server}. \
+         Kafka Connect writes them in the server's zone, so new rows would be shifted against its rows"
+    );
+    let warning = mapping.column_warning("takeover_time_zone", column, &finding);
+    Some(warning.with_advice(format!("To continue as it did, {fix}")).with_shown(Shown::AtTakeover))
 }
 
 impl MisreadDetector {
@@ -134,19 +134,16 @@ impl MisreadDetector {
         }
     }
 
-    /// Returns a warning for each column that is probably misread, with a name that identifies the warning.
-    pub(crate) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<NamedWarning> {
+    /// Returns a warning for each column that is probably misread.
+    pub(crate) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<Diagnostic> {
         let difference = |(column, text): &(usize, &str)| {
-            let table = mapping.table.display();
-            let name = &mapping.table.columns()[*column].name;
-            let text =
-                format!("column {table}.{name}: new rows can differ from those of Kafka Connect: {text}");
-            NamedWarning { name: text.clone(), text }
+            let finding = format!("new rows can differ from those of Kafka Connect: {text}");
+            mapping.column_warning("differs_from_connect", *column, &finding)
         };
         let lost_zeros = self.leading_zeros.iter().map(|column| {
             let text =
                 leading_zeros::warning(&mapping.table.display(), &mapping.table.columns()[*column].name);
-            NamedWarning { name: text.clone(), text }
+            Diagnostic::warning("leading_zeros", text)
         });
         let differences = self.differences.iter().map(difference);
         let misread =
@@ -160,7 +157,7 @@ fn misread_warning<T: Table>(
     mapping: &Mapping<T>,
     column: usize,
     values: &[Option<AlternativeReading>],
-) -> Option<NamedWarning> {
+) -> Option<Diagnostic> {
     let count = |one: AlternativeReading| values.iter().filter(|other| **other == Some(one)).count();
     let mut kinds: Vec<AlternativeReading> = values.iter().flatten().copied().collect();
     kinds.dedup();
@@ -211,12 +208,14 @@ fn misread_warning<T: Table>(
         false => format!("add the line {option} = {{ as = {word:?} }}"),
     };
 
-    let subject = format!("column {}.{name}", mapping.table.display());
-    let mut text = format!("{subject}: {finding}, {fix}");
-    if can_be_confirmed {
-        text.push_str(&format!(". Otherwise, as = {otherwise:?} ends this warning"));
-    }
-    Some(NamedWarning { name: subject, text })
+    let mut warning = misread_column(mapping, column, &format!("{finding}, {fix}"));
+    warning.advice = can_be_confirmed.then(|| format!("Otherwise, as = {otherwise:?} ends this warning"));
+    Some(warning)
+}
+
+/// Creates the warning that a column's values are probably misread. A running sink logs one for each column.
+pub(super) fn misread_column<T: Table>(mapping: &Mapping<T>, column: usize, finding: &str) -> Diagnostic {
+    mapping.column_warning("misread_column", column, finding).about(mapping.describe_column(column))
 }
 
 /// Returns the field in each slot of the mapping, or `None` if the row cannot be read.

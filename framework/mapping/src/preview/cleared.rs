@@ -2,13 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use oncesink_engine::Record;
 use oncesink_engine::internal::manual::{NULL_OBJECTS, OMITTED_NULLS};
 use oncesink_engine::internal::names;
+use oncesink_engine::{Diagnostic, Record};
 
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
-use crate::map::messages::NamedWarning;
 use crate::map::row::RowBuilder;
 use crate::map::row::nulls::NullCause;
 use crate::map::source::ColumnSource;
@@ -23,7 +22,7 @@ pub(super) fn needs_sample<T: Table>(topic: &TopicRoutes<T>) -> bool {
         || topic.mappings().any(|mapping| mapping.mode.folds() && !mapping.covered_by_optional.is_empty())
 }
 
-pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<NamedWarning> {
+pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {
     if !needs_sample(topic) {
         return Vec::new();
     }
@@ -59,16 +58,19 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
 }
 
 /// Returns the warning for covered columns that no row fills. Another program may write them.
-fn always_omitted<T: Table>(mapping: &Mapping<T>, columns: &[usize]) -> Option<NamedWarning> {
+fn always_omitted<T: Table>(mapping: &Mapping<T>, columns: &[usize]) -> Option<Diagnostic> {
     columns.first()?;
 
     let table = mapping.table.display();
     let text = format!(
-        "{table}: no sampled record has a field for {}, so optional = true writes NULL there in each row. See \
-         {OMITTED_NULLS}",
+        "{table}: no sampled record has a field for {}, so optional = true writes NULL there in each row",
         names::list(columns.iter().map(|column| mapping.table.columns()[*column].name.as_str()))
     );
-    Some(NamedWarning { name: format!("optional columns of {table}"), text })
+    Some(
+        Diagnostic::warning("always_omitted", text)
+            .about(format!("optional columns of {table}"))
+            .with_manual(OMITTED_NULLS),
+    )
 }
 
 /// The objects on the field paths of one table's columns.
@@ -99,7 +101,7 @@ impl ObjectSample {
     }
 
     /// Returns the warning for objects that exclude each other, as the branches of a union do.
-    fn alternatives(&self, table: &str) -> Option<NamedWarning> {
+    fn alternatives(&self, table: &str) -> Option<Diagnostic> {
         let objects = || self.set_in.iter().filter(|(name, _)| self.clearing.contains(*name));
         let alternatives = objects().filter(|(_, one)| objects().any(|(_, other)| one.is_disjoint(other)));
         let alternatives = Vec::from_iter(alternatives.map(|(name, _)| name.as_str()));
@@ -107,10 +109,11 @@ impl ObjectSample {
 
         let text = format!(
             "{table}: the objects {} take turns in the sampled records, and each record clears the columns of \
-             those that are null. See {NULL_OBJECTS}",
+             those that are null",
             names::list(alternatives.into_iter())
         );
-        Some(NamedWarning { name: format!("alternative objects of {table}"), text })
+        let warning = Diagnostic::warning("alternative_objects", text).with_manual(NULL_OBJECTS);
+        Some(warning.about(format!("alternative objects of {table}")))
     }
 }
 

@@ -1,12 +1,11 @@
 //! Warns about conditions that take a missing field for real data, and so delete or drop the wrong records.
 
-use oncesink_engine::Record;
 use oncesink_engine::internal::manual::CONDITIONS;
 use oncesink_engine::internal::path::Path;
+use oncesink_engine::{Diagnostic, Record};
 
 use crate::config::{FieldPath, FilterInput, RecordFilter};
 use crate::decode::arena::RecordArena;
-use crate::map::messages::NamedWarning;
 use crate::route::router::RecordRouter;
 use crate::route::topic::{TableRoute, TopicRoutes};
 use crate::table::column::Table;
@@ -14,12 +13,15 @@ use crate::table::column::Table;
 /// The number of records from which a test counts as always met.
 const RECORDS_MIN: usize = 20;
 
+/// The code of the warnings about a path that a condition tests, and that no sampled record has.
+pub(super) const MISSING_CONDITION_PATH: &str = "missing_condition_path";
+
 /// Returns whether a topic has a condition that can cause such a warning.
 pub(super) fn needs_sample<T: Table>(topic: &TopicRoutes<T>) -> bool {
     !existence_tests(topic).is_empty()
 }
 
-pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<NamedWarning> {
+pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {
     if !needs_sample(topic) {
         return Vec::new();
     }
@@ -76,12 +78,13 @@ impl ExistenceTest<'_> {
         self.filter.fits(input) == Ok(true) && !is_null()
     }
 
-    fn warning(&self) -> NamedWarning {
+    fn warning(&self) -> Diagnostic {
         let Self { option, path, .. } = self;
         let text = format!(
-            "{option}: {path} is missing in every sampled record, so each of them meets exists = false. See \
-             {CONDITIONS}"
+            "{option}: {path} is missing in every sampled record, so each of them meets exists = false"
         );
-        NamedWarning { name: format!("{option} {path}"), text }
+        Diagnostic::warning(MISSING_CONDITION_PATH, text)
+            .about(format!("{option} {path}"))
+            .with_manual(CONDITIONS)
     }
 }

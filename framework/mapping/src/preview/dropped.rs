@@ -1,18 +1,18 @@
 //! Warns about a value whose rows are null, if its other fields never make a record bad. That holds for the
 //! metadata of a change event, such as a logged statement, and for any field in Redis.
 
+use oncesink_engine::Diagnostic;
 use oncesink_engine::internal::manual::{OTHER_CHANGE_EVENTS, RECORDS_WITHOUT_ROWS};
 use oncesink_engine::internal::path::Path;
 
 use crate::config::quoting::toml_string;
 use crate::decode::change_tools::{change_tool, is_change_event};
 use crate::map::mapping::UnknownFieldPolicy;
-use crate::map::messages::NamedWarning;
 use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
 
 /// Returns the warning if the step belongs to such a value. One record is enough to prove it.
-pub(super) fn warning<T: Table>(step: &RowStep<'_, '_, T>) -> Option<NamedWarning> {
+pub(super) fn warning<T: Table>(step: &RowStep<'_, '_, T>) -> Option<Diagnostic> {
     let (input, mapping) = (step.input, step.mapping);
     let is_ignored = mapping.unknown == UnknownFieldPolicy::Ignore && !mapping.is_selection();
     let value = input.value.filter(|_| step.action == RowAction::Nothing && !is_ignored)?;
@@ -28,16 +28,14 @@ pub(super) fn warning<T: Table>(step: &RowStep<'_, '_, T>) -> Option<NamedWarnin
         return None;
     }
 
-    let manual = match change_tool(value.node().raw) {
-        Some("Canal") => format!("Such an event of Canal can hide a change. See {OTHER_CHANGE_EVENTS}"),
-        _ => format!("See {RECORDS_WITHOUT_ROWS}"),
-    };
     let path = toml_string(&Path::Value(rows).to_string());
     let table = mapping.table.display();
-    Some(NamedWarning {
-        name: format!("null {path} of {table}"),
-        text: format!(
-            "{table}: rows = {path} is null in a sampled record, so that record writes nothing. {manual}"
-        ),
+    let text = format!("{table}: rows = {path} is null in a sampled record, so that record writes nothing");
+    let warning = Diagnostic::warning("null_rows", text).about(format!("{path} of {table}"));
+    Some(match change_tool(value.node().raw) {
+        Some("Canal") => {
+            warning.with_advice("Such an event of Canal can hide a change").with_manual(OTHER_CHANGE_EVENTS)
+        }
+        _ => warning.with_manual(RECORDS_WITHOUT_ROWS),
     })
 }

@@ -1,10 +1,9 @@
 //! Warns if a mapping that may be an archive of Kafka Connect envelopes unwraps them.
 
-use oncesink_engine::Record;
+use oncesink_engine::{Diagnostic, Record};
 
 use crate::decode::arena::RecordArena;
 use crate::decode::document::DocumentDecoder;
-use crate::map::messages::NamedWarning;
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
@@ -24,7 +23,7 @@ pub(super) fn unwraps_possible_archive<T: Table>(topic: &TopicRoutes<T>, records
     records.iter().filter_map(Record::value).any(|value| choice.unwraps(value, &mut decoder))
 }
 
-pub(super) fn warning<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Option<NamedWarning> {
+pub(super) fn warning<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Option<Diagnostic> {
     unwraps_possible_archive(topic, records)
-        .then(|| NamedWarning { name: "unwrap_value".to_owned(), text: UNWRAPPED_VALUES.to_owned() })
+        .then(|| Diagnostic::warning("unwrapped_envelope", UNWRAPPED_VALUES).about("unwrap_value"))
 }

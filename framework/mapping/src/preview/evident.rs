@@ -4,14 +4,13 @@
 
 use std::collections::BTreeSet;
 
-use oncesink_engine::Record;
+use oncesink_engine::{Diagnostic, Record};
 
 use super::declared_units::{self, UnitVotes};
 use super::zones;
 use crate::batch::merged_keys::MergedKeys;
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
-use crate::map::messages::NamedWarning;
 use crate::route::records::RecordReader;
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
@@ -21,11 +20,11 @@ pub(super) fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
     declared_units::columns(mapping).next().is_some() || zones::columns(mapping).next().is_some()
 }
 
-/// Returns a named warning for each finding about a column.
-pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<NamedWarning> {
+/// Returns a warning for each finding about a column.
+pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {
     // A preview maps one record at a time, and so cannot show these bad records.
     let merged = MergedKeys::among(topic, records).into_iter().next();
-    let merged = merged.map(|bad| NamedWarning { name: bad.message.clone(), text: bad.message });
+    let merged = merged.map(|bad| Diagnostic::warning("merged_keys", bad.message));
     if !topic.mappings().any(needs_sample) {
         return Vec::from_iter(merged);
     }
@@ -39,17 +38,15 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
         // Errors are ignored here, because a bad record is reported when it is written.
         let _ = reader.read(record, |step, row| {
             let found = zones::findings(step, row);
-            findings.extend(found.map(|(column, text)| (step.section, column, text)));
+            findings.extend(found.map(|(column, warning)| (step.section, column, warning)));
 
             units.add(step, &arena);
             Ok(())
         });
     }
 
-    let warning = |(section, column, text): (usize, usize, String)| {
-        let table = &topic.sections[section].mapping()?.table;
-        let text = format!("column {}.{}: {text}", table.display(), table.columns()[column].name);
-        Some(NamedWarning { name: text.clone(), text })
-    };
-    findings.into_iter().chain(units.findings()).filter_map(warning).chain(merged).collect()
+    let units = units.findings().filter_map(|(section, column, text)| {
+        Some(topic.sections[section].mapping()?.column_warning("overridden_unit", column, &text))
+    });
+    findings.into_iter().map(|(_, _, warning)| warning).chain(units).chain(merged).collect()
 }

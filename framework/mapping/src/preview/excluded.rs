@@ -4,23 +4,23 @@
 
 use std::borrow::Cow;
 
+use oncesink_engine::Diagnostic;
 use oncesink_engine::internal::names;
 
 use crate::config::FieldPath;
 use crate::config::exclusions::{Exclusions, Root};
 use crate::decode::json_merge::object;
 use crate::map::mapping::Mapping;
-use crate::map::messages::NamedWarning;
 use crate::table::column::Table;
 
 /// The number of levels of nesting that are searched.
 const DEPTH_MAX: usize = 8;
 
-/// Returns a named warning for each entry that matches no field of these rows, but resembles one.
+/// Returns a warning for each entry that matches no field of these rows, but resembles one.
 pub(super) fn warnings<'r, T: Table>(
     mapping: &Mapping<T>,
     rows: impl Iterator<Item = &'r str>,
-) -> Vec<NamedWarning> {
+) -> Vec<Diagnostic> {
     let section = &mapping.section;
     if section.excluded.is_empty() {
         return Vec::new();
@@ -51,7 +51,7 @@ pub(super) fn warnings<'r, T: Table>(
             "exclude: {entry:?} matches no sampled field, but resembles one. To exclude that field, write {}",
             names::field(&meant)
         );
-        Some(NamedWarning { name: format!("exclude {entry}"), text })
+        Some(Diagnostic::warning("unmatched_exclusion", text).about(format!("exclude {entry}")))
     };
     section.excluded.entries.iter().filter_map(warning).collect()
 }

@@ -3,18 +3,17 @@
 
 use std::collections::BTreeMap;
 
-use oncesink_engine::Record;
+use oncesink_engine::{Diagnostic, Record};
 
 use crate::decode::arena::RecordArena;
-use crate::map::messages::NamedWarning;
 use crate::route::records::RecordReader;
 use crate::route::step::RowAction;
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 use crate::table::mode::Mode;
 
-/// Returns a named warning for each table mapping in which all sampled upserts omit a required column.
-pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<NamedWarning> {
+/// Returns a warning for each table mapping in which all sampled upserts omit a required column.
+pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {
     let upserts = topic.mappings().filter(|mapping| mapping.mode == Mode::Upsert).count();
     let arena = RecordArena::default();
     let mut reader = RecordReader::new(topic, &arena);
@@ -43,7 +42,7 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
              default, such as {column}. These records are bad unless their rows exist. If they should create \
              rows, map a field to that column or give it a default"
         );
-        Some(NamedWarning { name: format!("upserts into {name}"), text })
+        Some(Diagnostic::warning("incomplete_upserts", text).about(format!("upserts into {name}")))
     };
     omitted.into_iter().filter_map(warning).collect()
 }

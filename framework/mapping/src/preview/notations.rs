@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use oncesink_engine::Diagnostic;
+
 use super::ambiguous::{find, slots};
 use crate::convert::ColumnConverter;
 use crate::decode::arena::RecordArena;
@@ -13,7 +15,6 @@ use crate::decode::json;
 use crate::decode::schema::Encoding;
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
-use crate::map::messages::NamedWarning;
 use crate::map::source::ColumnSource;
 use crate::replica::binlog::BinlogReader;
 use crate::route::step::RowStep;
@@ -94,17 +95,14 @@ impl NotationDetector {
         }
     }
 
-    /// Returns a warning for each affected column, with a name that identifies the warning.
-    pub(super) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<NamedWarning> {
+    /// Returns a warning for each affected column.
+    pub(super) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<Diagnostic> {
         let documents =
             self.with_documents.difference(&self.with_other_values).map(|column| (column, DOCUMENTS));
         let findings = self.findings.iter().map(|(column, text)| (column, text.as_str()));
 
-        let warning = |(column, text): (&usize, &str)| {
-            let subject =
-                format!("column {}.{}", mapping.table.display(), mapping.table.columns()[*column].name);
-            NamedWarning { text: format!("{subject}: {text}"), name: subject }
-        };
+        let warning =
+            |(column, text): (&usize, &str)| super::ambiguous::misread_column(mapping, *column, text);
         documents.chain(findings).map(warning).collect()
     }
 }

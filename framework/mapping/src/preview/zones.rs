@@ -1,5 +1,6 @@
 //! Finds the instants that the option `zone` turns into local times, where that can change a result.
 
+use oncesink_engine::Diagnostic;
 use oncesink_engine::internal::manual::INSTANTS_AS_LOCAL_TIMES;
 
 use crate::dialect::capability::Class;
@@ -17,7 +18,7 @@ const EXPRESSION: &str = "zone turns this instant into a local time, but the sin
     the expression corrects the shift, remove that conversion at the same time";
 
 /// Returns the columns in which an instant can cause a warning, each with that warning.
-pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (usize, String)> {
+pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (usize, Diagnostic)> {
     mapping.converters.iter().enumerate().filter_map(move |(column, converter)| {
         let zone = converter.form.zone.as_ref().filter(|zone| zone.fixed_offset() != Some(0))?;
         if converter.class != Class::WallTime {
@@ -25,11 +26,15 @@ pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (u
         }
 
         if mapping.merge.version == Some(column) {
+            let warning = || mapping.column_warning("local_time_version", column, VERSION);
             return zone
                 .has_daylight_saving()
-                .then(|| (column, format!("{VERSION}. See {INSTANTS_AS_LOCAL_TIMES}")));
+                .then(|| (column, warning().with_manual(INSTANTS_AS_LOCAL_TIMES)));
         }
-        Some((column, parameter_warning(mapping, column)?.to_owned()))
+        Some((
+            column,
+            mapping.column_warning("shifted_parameter", column, parameter_warning(mapping, column)?),
+        ))
     })
 }
 
@@ -46,7 +51,7 @@ fn parameter_warning<T: Table>(mapping: &Mapping<T>, column: usize) -> Option<&'
 pub(super) fn findings<T: Table>(
     step: &RowStep<'_, '_, T>,
     row: &RowBuilder<'_>,
-) -> impl Iterator<Item = (usize, String)> {
+) -> impl Iterator<Item = (usize, Diagnostic)> {
     columns(step.mapping).filter(move |(column, _)| {
         let time = row.cells[*column]
             .and_then(|cell| step.mapping.converters[*column].json_and_form(cell, row.arena));

@@ -1,7 +1,8 @@
 //! Recognizes the events of Maxwell and Canal, and warns if those of one table are in several partitions.
 
+use oncesink_engine::Diagnostic;
+
 use crate::map::mapping::Mapping;
-use crate::map::messages::NamedWarning;
 use crate::route::step::RowStep;
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
@@ -48,7 +49,7 @@ impl SampledChanges {
         &self,
         topic: &TopicRoutes<T>,
         mapping: &Mapping<T>,
-    ) -> Option<NamedWarning> {
+    ) -> Option<Diagnostic> {
         if !self.has_several_partitions {
             return None;
         }
@@ -57,9 +58,12 @@ impl SampledChanges {
         let effect = if is_accepted { "can leave an obsolete row" } else { "is a bad record" };
         let table = mapping.table.display();
         let text = format!(
-            "table {table}: its events are in several partitions, so an update that changes a key {effect}. \
-             Unless its keys never change, have the producer partition the events by table"
+            "table {table}: its events are in several partitions, so an update that changes a key {effect}"
         );
-        Some(NamedWarning { name: format!("changed keys of {table}"), text })
+        let warning = Diagnostic::warning("changed_keys", text).about(format!("changed keys of {table}"));
+        Some(
+            warning
+                .with_advice("Unless its keys never change, have the producer partition the events by table"),
+        )
     }
 }

@@ -1,13 +1,15 @@
 //! Warns when a column is added to a copy. The source sends no events for the values that existing rows get from
 //! a default or keep through a rename.
 
+use oncesink_engine::Diagnostic;
+
 use crate::ddl::sql::NewColumn;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
 use crate::table::column::Table;
 
 /// Returns the warning for the columns that the row of this step adds, if its table is a copy.
-pub(crate) fn warning<T: Table>(step: &RowStep<'_, '_, T>, added: &[NewColumn]) -> Option<String> {
+pub(crate) fn warning<T: Table>(step: &RowStep<'_, '_, T>, added: &[NewColumn]) -> Option<Diagnostic> {
     let (mapping, table) = (step.mapping, &step.mapping.table);
     let fields = step.row_schema().filter(|_| mapping.section.is_copy())?.fields()?;
     let slots = Vec::from_iter(fields.iter().filter_map(|(name, _)| mapping.slot_for(name)));
@@ -38,9 +40,8 @@ pub(crate) fn warning<T: Table>(step: &RowStep<'_, '_, T>, added: &[NewColumn]) 
         )
     };
 
-    Some(format!(
-        "table {}: {}. If the source has since set such a column to NULL, copy the table again instead",
-        table.display(),
-        Vec::from_iter(added.iter().map(describe)).join("; ")
-    ))
+    let message =
+        format!("table {}: {}", table.display(), Vec::from_iter(added.iter().map(describe)).join("; "));
+    let advice = "If the source has since set such a column to NULL, copy the table again instead";
+    Some(mapping.table_warning("null_in_new_columns", message).with_advice(advice))
 }

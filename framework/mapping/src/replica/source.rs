@@ -1,10 +1,10 @@
 //! What a copy needs from the source database and its connector.
 
+use oncesink_engine::Diagnostic;
 use oncesink_engine::internal::manual::{COPYING_A_DATABASE, MYSQL_SOURCE};
 
 use crate::decode::debezium::{SourceDatabase, source_database};
 use crate::map::cascades::DECIDE_CASCADES;
-use crate::map::messages::NamedWarning;
 use crate::route::step::RowStep;
 use crate::table::column::Table;
 
@@ -41,9 +41,9 @@ pub(crate) fn settings(source: Option<SourceDatabase>) -> Vec<String> {
     settings.into_iter().map(str::to_owned).collect()
 }
 
-/// Returns a named warning if neither the source of this event nor the target carries out cascades. It comes
+/// Returns a warning if neither the source of this event nor the target carries out cascades. It comes
 /// before the first delete, and also covers the actions for updates.
-pub(crate) fn lost_cascades<T: Table>(step: &RowStep<'_, '_, T>) -> Option<NamedWarning> {
+pub(crate) fn lost_cascades<T: Table>(step: &RowStep<'_, '_, T>) -> Option<Diagnostic> {
     let mapping = step.mapping;
     let keys = Vec::from_iter(mapping.undecided_cascades().map(|(key, _)| key));
     if keys.is_empty() || source_database(step.input.value?)? != SourceDatabase::Mysql {
@@ -54,8 +54,9 @@ pub(crate) fn lost_cascades<T: Table>(step: &RowStep<'_, '_, T>) -> Option<Named
     let stop = if mapping.has_mysql_source.is_some() { ". Until then, a delete is a bad record" } else { "" };
     let text = format!(
         "table {table}: the copy misses the changes of cascading foreign keys ({}), because replica = true turns \
-         them off and MySQL may not log them. {DECIDE_CASCADES}. See {MYSQL_SOURCE}{stop}",
+         them off and MySQL may not log them",
         keys.join(", ")
     );
-    Some(NamedWarning { name: format!("cascades of {table}"), text })
+    let warning = Diagnostic::warning("lost_cascades", text).about(format!("cascades of {table}"));
+    Some(warning.with_advice(format!("{DECIDE_CASCADES}. See {MYSQL_SOURCE}{stop}")))
 }

@@ -11,7 +11,8 @@
 
 use std::collections::BTreeSet;
 
-use oncesink_engine::internal::tables::TableWarning;
+use oncesink_engine::Diagnostic;
+use oncesink_engine::internal::tables::NEEDS_REPLICA_MODE;
 
 use crate::batch::encode::TopicMappings;
 use crate::batch::order::OrderRules;
@@ -29,18 +30,21 @@ pub(super) const PUBLISH_VIA_ROOT: &str = "On the source connector, set publish.
 impl<T: Table> TopicMappings<T> {
     /// Returns all warnings about the tables of a topic. `written_tables` names every table that the sink
     /// writes. This implements [`Sink::table_warnings`](oncesink_engine::Sink::table_warnings).
-    pub(crate) fn table_warnings(&self, topic: &str, written_tables: &BTreeSet<&str>) -> Vec<TableWarning> {
+    pub(crate) fn table_warnings(&self, topic: &str, written_tables: &BTreeSet<&str>) -> Vec<Diagnostic> {
         let Ok(routes) = self.topic(topic) else { return Vec::new() };
         let mut warnings = Vec::new();
 
         for mapping in routes.mappings() {
-            warnings.extend(self.option_warnings(mapping));
+            warnings.extend(mapping.time_zone_warning().map(|text| mapping.table_warning("time_zone", text)));
+            warnings.extend(
+                mapping.option_warnings().map(|text| mapping.table_warning("timestamp_converter", text)),
+            );
         }
 
         for mapping in routes.mappings().filter(|mapping| updates_existing_table(mapping)) {
             warnings.extend(object_warnings(mapping, written_tables));
             if let Some(message) = self.describe_separate_partitions(topic, mapping) {
-                warnings.push(warning_for(mapping, message));
+                warnings.push(mapping.table_warning("separate_partitions", message));
             }
         }
 
@@ -48,15 +52,6 @@ impl<T: Table> TopicMappings<T> {
         warnings.extend(routes.mappings().flat_map(Mapping::obstacles));
         warnings.extend(trigger_warnings(routes));
         warnings
-    }
-
-    /// Returns the warnings about options that do not suit the table of a mapping.
-    fn option_warnings(&self, mapping: &Mapping<T>) -> Vec<TableWarning> {
-        let mut messages = Vec::new();
-        messages.extend(mapping.time_zone_warning());
-        messages.extend(mapping.option_warnings());
-
-        messages.into_iter().map(|message| warning_for(mapping, message)).collect()
     }
 
     /// Returns a message for each table of a topic that seems to lack the changes of its source's partitions.
@@ -119,14 +114,8 @@ fn has_parent_table<T: Table>(mapping: &Mapping<T>) -> bool {
     mapping.table.objects().iter().any(|object| matches!(object, TableObject::Ancestor { .. }))
 }
 
-/// Creates a warning about the table of a mapping, for a problem that replica mode does not fix.
-fn warning_for<T: Table>(mapping: &Mapping<T>, message: String) -> TableWarning {
-    let needs_replica_mode = false;
-    TableWarning::new(&mapping.table.display(), message, needs_replica_mode)
-}
-
 /// Returns a warning for each table of a topic whose triggers affect how it is written.
-fn trigger_warnings<T: Table>(routes: &TopicRoutes<T>) -> impl Iterator<Item = TableWarning> {
+fn trigger_warnings<T: Table>(routes: &TopicRoutes<T>) -> impl Iterator<Item = Diagnostic> {
     routes.mappings().filter_map(move |mapping| {
         let order = OrderRules::new(routes, mapping);
         mapping.describe_triggers(order.may_merge_rows)
@@ -134,7 +123,7 @@ fn trigger_warnings<T: Table>(routes: &TopicRoutes<T>) -> impl Iterator<Item = T
 }
 
 /// Returns a warning for each object of a mapping's table that can stop the sink or change its rows.
-fn object_warnings<T: Table>(mapping: &Mapping<T>, written_tables: &BTreeSet<&str>) -> Vec<TableWarning> {
+fn object_warnings<T: Table>(mapping: &Mapping<T>, written_tables: &BTreeSet<&str>) -> Vec<Diagnostic> {
     let objects = mapping.table.objects();
     let is_written_parent = |object: &TableObject| match object {
         TableObject::Ancestor { name, is_partitioned: true } => written_tables.contains(name.as_str()),
@@ -150,9 +139,11 @@ fn object_warnings<T: Table>(mapping: &Mapping<T>, written_tables: &BTreeSet<&st
         }
         let Some(message) = describe_object(object, mapping, written_tables) else { continue };
 
-        let needs_replica_mode =
-            matches!(object, TableObject::ForeignKey { .. } | TableObject::Trigger { .. });
-        warnings.push(TableWarning::new(&mapping.table.display(), message, needs_replica_mode));
+        let code = match object {
+            TableObject::ForeignKey { .. } | TableObject::Trigger { .. } => NEEDS_REPLICA_MODE,
+            _ => "table_object",
+        };
+        warnings.push(mapping.table_warning(code, message));
     }
     warnings
 }

@@ -30,12 +30,12 @@ use std::marker::PhantomData;
 
 use async_trait::async_trait;
 use oncesink_engine::internal::store::events::TableKeys;
-use oncesink_engine::internal::tables::{RecordedKeys, TableWarning, TargetTable, TopicHazards};
+use oncesink_engine::internal::tables::{RecordedKeys, TargetTable, TopicHazards};
 use oncesink_engine::store::Store;
 use oncesink_engine::tables::{Foreseen, Managed, TableAlteration};
 use oncesink_engine::{
-    Account, Batch, Class, Encoded, Failure, MappingSummary, Origin, Preview, Record, Sink, SinkError,
-    Statements, Touches, Written,
+    Account, Batch, Class, Diagnostic, Encoded, Failure, MappingSummary, Origin, Preview, Record, Sink,
+    SinkError, Statements, Touches, Written,
 };
 
 pub use self::changes::{BatchChanges, TableChanges};
@@ -317,11 +317,11 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
         self.mappings.hazards(topic)
     }
 
-    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
+    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<Diagnostic> {
         self.mappings.table_warnings(topic, written)
     }
 
-    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String> {
+    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<Diagnostic> {
         self.mappings.alteration_warnings.get(&alteration.sql).cloned()
     }
 

@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::sync::Arc;
 
 use oncesink_engine::schemas::Schemas;
-use oncesink_engine::{Batch, Part, Reason, SinkError, SliceBuilder, TopicPartition};
+use oncesink_engine::{Batch, Part, Reason, Severity, Shown, SinkError, SliceBuilder, TopicPartition};
 use oncesink_mapping::internal::offline::{self, DeclaredTable, OfflineConnector, TableFactory};
 use oncesink_mapping::plan::capability::Target;
 use oncesink_mapping::plan::{
@@ -82,7 +82,9 @@ impl<'t> TestSink<'t> {
                     .unwrap();
             }
 
-            let misread = Vec::from_iter(trial.account.misread.iter().map(|(column, _warning)| column));
+            let likely =
+                trial.account.shown(Shown::WithLargeSample).filter(|one| one.severity == Severity::Warning);
+            let misread = Vec::from_iter(likely.map(|warning| &warning.subject));
             writeln!(out, "{:?} {misread:?}", trial.account.fields).unwrap();
         }
 

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use oncesink::plan::ConfiguredTableMappings;
+use oncesink::plan::{ConfiguredTableMappings, Shown};
 use oncesink::store::Store;
 use oncesink::{Batch, Part, Sink, SinkError, SliceBuilder, TopicPartition};
 use serde_json::{Value, json};
@@ -179,7 +179,7 @@ fn complaints<W: CaseDatabase>(sink: &W::Sink, cell: &Cell) -> String {
         return message(error);
     }
     let account = sink.account("t", &Vec::from_iter(batch.records())).expect("an account");
-    account.misread.into_iter().map(|(_, warning)| warning).collect()
+    account.shown(Shown::WithLargeSample).map(ToString::to_string).collect()
 }
 
 /// Returns each row's values by its id.

@@ -13,6 +13,7 @@ use super::wrong_connector;
 use crate::model::accounting::Written;
 use crate::model::batch::{Batch, Encoded};
 use crate::model::custom_sink::{CallSupervisor, catch_panic};
+use crate::model::diagnostic::Diagnostic;
 use crate::model::error::{Failure, SinkError};
 use crate::model::hazards::TopicHazards;
 use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
@@ -21,7 +22,7 @@ use crate::model::recorded_keys::RecordedKeys;
 use crate::model::sink::{Isolation, Sink, Statements};
 use crate::model::store::Store;
 use crate::model::store::events::TableKeys;
-use crate::model::tables::{Foreseen, Managed, TableAlteration, TableWarning, TargetTable};
+use crate::model::tables::{Foreseen, Managed, TableAlteration, TargetTable};
 
 /// The configuration of any sink. It knows the type of the sink, and so it can open one.
 pub(crate) struct ErasedConfig(Box<dyn SinkOpener>);
@@ -111,8 +112,8 @@ trait OpenSink: Any + Send + Sync {
     fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool;
     async fn refired_triggers(&self, tx: &mut ErasedHandle, topic: &str) -> Result<Vec<String>, SinkError>;
     fn hazards(&self, topic: &str) -> TopicHazards;
-    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning>;
-    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String>;
+    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<Diagnostic>;
+    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<Diagnostic>;
     fn managed(&self, topic: &str) -> Vec<Managed>;
     fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<ErasedSink>>, Failure>;
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError>;
@@ -219,11 +220,11 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
         self.sink.hazards(topic)
     }
 
-    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
+    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<Diagnostic> {
         self.sink.table_warnings(topic, written)
     }
 
-    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String> {
+    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<Diagnostic> {
         self.sink.alteration_warning(alteration)
     }
 
@@ -377,11 +378,11 @@ impl Sink<ErasedStore> for ErasedSink {
         self.0.hazards(topic)
     }
 
-    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<TableWarning> {
+    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<Diagnostic> {
         self.0.table_warnings(topic, written)
     }
 
-    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<String> {
+    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<Diagnostic> {
         self.0.alteration_warning(alteration)
     }
 

@@ -50,6 +50,7 @@ use self::table_facts::record_table_facts;
 use self::takeover::InheritedTables;
 use crate::clients::kafka::Monitor;
 use crate::config::{KafkaSection, SinkConfig, SinkSection};
+use crate::model::diagnostic::Severity;
 use crate::model::error::{Class, Failure};
 use crate::model::inbox::{self, SeenIds};
 use crate::model::record::TopicPartition;
@@ -57,7 +58,7 @@ use crate::model::recorded_keys::check_keys;
 use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::{Identity, Store};
-use crate::model::tables::TableWarning;
+use crate::model::tables::table_diagnostics;
 use crate::runtime::erased::{ErasedConnector, ErasedSink};
 use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::completeness::CompletenessTracker;
@@ -359,11 +360,11 @@ fn with_stored_names(settings: &SinkConfig, targets: &[TopicAndTarget]) -> BTree
 
 /// Logs the sink's warnings and notes about its tables.
 fn warn_about_tables<S: Store, K: Sink<S>>(sink: Option<&K>, targets: &[TopicAndTarget]) {
-    for warning in sink.into_iter().flat_map(|sink| TableWarning::all(sink, targets)) {
-        if warning.is_note {
-            tracing::info!("table {}: {}", warning.table, warning.message);
+    for warning in sink.into_iter().flat_map(|sink| table_diagnostics(sink, targets)) {
+        if warning.severity == Severity::Note {
+            tracing::info!("table {}: {warning}", warning.subject);
         } else {
-            tracing::warn!("table {}: {}", warning.table, warning.message);
+            tracing::warn!("table {}: {warning}", warning.subject);
         }
     }
 }

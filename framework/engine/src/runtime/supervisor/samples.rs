@@ -18,6 +18,7 @@ use tracing::Instrument;
 use crate::clients::kafka::{Monitor, PartitionBounds};
 use crate::config::SinkConfig;
 use crate::model::batch::Part;
+use crate::model::diagnostic::{Diagnostic, Shown};
 use crate::model::error::{BadRecord, Class, Failure, SinkError};
 use crate::model::position::StartPolicy;
 use crate::model::record::{Record, TopicPartition};
@@ -73,7 +74,7 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
     for (topic, count) in partitions {
         let account = sink.account(topic, &[]).unwrap_or_default();
         if settings.start_group.is_some() {
-            account.takeover_warnings.iter().for_each(|text| tracing::warn!(%topic, "{topic}: {text}"));
+            account.shown(Shown::AtTakeover).for_each(|diagnostic| diagnostic.log(topic));
         }
         let names_places =
             !account.places.is_empty() || account.has_conditions || account.has_ambiguous_columns;
@@ -196,8 +197,8 @@ impl<K> Sampler<K> {
             sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records))).map_err(refused_ddl)?;
         let altered = foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink);
         let bad = warn_about_sample::<S, K>(altered, settings, topic, &first);
-        let plain = without_schema::<S, K>(sink, topic, &first);
-        if !sampled.is_new() || (bad.is_none() && plain.is_none()) {
+        let misfit = failed_check::<S, K>(sink, topic, &first);
+        if !sampled.is_new() || (bad.is_none() && misfit.is_none()) {
             return Ok(None);
         }
 
@@ -206,7 +207,7 @@ impl<K> Sampler<K> {
             ends.log_start = ends.log_start.max(ends.last_stable - SAMPLED as i64);
         }
         let last = self.read::<S>(topic, &ranges).await?;
-        if let Some(why) = plain.and(without_schema::<S, K>(sink, topic, &last)) {
+        if let Some(why) = misfit.and(failed_check::<S, K>(sink, topic, &last)) {
             return Ok(Some(Failure::fatal(format!("sinks.{}: topic {topic}: {why}", settings.name))));
         }
 
@@ -289,14 +290,15 @@ fn warn_about_sample<S: Store, K: Sink<S>>(
     if !there.is_empty() {
         tracing::debug!(topic, "{topic}: field paths in its next records: {}", there.join(", "));
     }
-    account.remarks().iter().for_each(|(_, text)| tracing::warn!(topic, "{topic}: {text}"));
+    account.about_sample().iter().for_each(|diagnostic| diagnostic.log(topic));
     let bad = all_bad::<S, K>(sink, settings, first)?;
     tracing::warn!(topic, "{topic}: all of its next {} records are bad. The first is {bad}", records.len());
     Some((records.len(), bad))
 }
 
-fn without_schema<S: Store, K: Sink<S>>(sink: &K, topic: &str, parts: &[Part]) -> Option<String> {
-    sink.account(topic, &Vec::from_iter(parts.iter().flat_map(Part::records)))?.without_schema
+/// Returns the finding with which these records fail `check`, such as the lack of a schema.
+fn failed_check<S: Store, K: Sink<S>>(sink: &K, topic: &str, parts: &[Part]) -> Option<Diagnostic> {
+    sink.account(topic, &Vec::from_iter(parts.iter().flat_map(Part::records)))?.failure().cloned()
 }
 
 /// Refuses a start with a policy that passes over bad records, because it would pass over the whole topic.

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use crate::model::diagnostic::Diagnostic;
 use crate::model::error::BadRecord;
 use crate::model::settings::OnBadRecord;
 
@@ -69,16 +70,16 @@ impl BadRecordLog {
         fields.len() < FIELDS_MAX && fields.insert(format!("{topic} {field}"))
     }
 
-    /// Logs a warning about a topic's records, unless one with this name was logged before.
-    pub(crate) fn remark(&self, topic: &str, name: &str, text: &str) {
+    /// Logs a warning about a topic's records, unless one with its code and subject was logged before.
+    pub(crate) fn remark(&self, topic: &str, diagnostic: &Diagnostic) {
         let is_news = self
             .1
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .logged_remarks
-            .insert(format!("{topic} {name}"));
+            .insert(format!("{topic} {}", diagnostic.name()));
         if is_news {
-            tracing::warn!(topic, "{topic}: {text}");
+            diagnostic.log(topic);
         }
     }
 
@@ -166,9 +167,12 @@ mod tests {
         }
         assert!(log.is_new_field("t", "a") && !log.is_new_field("t", "a"));
         assert_eq!((0..999).filter(|n| log.is_new_field("u", &n.to_string())).count(), FIELDS_MAX - 1);
-        log.remark("t", "a", "one");
-        log.remark("t", "a", "another");
-        assert_eq!(log.1.lock().unwrap().logged_remarks.len(), 1);
+        for (code, subject, message) in
+            [("a", "x", "one"), ("a", "x", "another"), ("a", "y", "one"), ("b", "x", "one")]
+        {
+            log.remark("t", &Diagnostic::warning(code, message).about(subject));
+        }
+        assert_eq!(log.1.lock().unwrap().logged_remarks.len(), 3);
     }
 
     #[test]

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::{InDoubtBatch, WriterLoop, WriterMessage};
-use crate::Account;
 use crate::clients::schemas::AwaitedSchemas;
 use crate::model::accounting::TopicCounts;
 use crate::model::batch::{Batch, Part};
+use crate::model::diagnostic::{Diagnostic, Shown};
 use crate::model::error::{BadRecord, Reason};
 use crate::model::inbox::DedupeOptions;
 use crate::model::record::Record;
@@ -111,7 +111,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         for part in batch.parts() {
             let mut duplicates = part.duplicate_records();
             if let Some(text) = duplicates.find_map(|record| DedupeOptions::null_duplicate_warning(&record)) {
-                self.settings.bad_record_log.remark(&part.topic_partition().topic, "null duplicate", &text);
+                let warning = Diagnostic::warning("null_duplicate", text).about("dedupe");
+                self.settings.bad_record_log.remark(&part.topic_partition().topic, &warning);
             }
         }
     }
@@ -123,7 +124,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             let written = Vec::from_iter(part.records().take(SAMPLE_MAX));
             let duplicates = Vec::from_iter(part.duplicate_records().take(SAMPLE_MAX));
             if let Some(text) = inbox.dedupe.null_id_warning(&written, &duplicates) {
-                self.settings.bad_record_log.remark(&part.topic_partition().topic, "null id", &text);
+                let warning = Diagnostic::warning("null_id", text).about("dedupe");
+                self.settings.bad_record_log.remark(&part.topic_partition().topic, &warning);
             }
         }
     }
@@ -151,14 +153,11 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 return;
             }
 
-            if records.len() < SAMPLE_MIN {
-                let Account { left_out, envelope_warnings, .. } = field_report;
-                field_report = Account { left_out, envelope_warnings, ..Account::default() };
-            }
-
             field_report.left_out.retain(|field| log.is_new_field(topic, field));
-            for (name, text) in field_report.remarks() {
-                log.remark(topic, &name, &text);
+            for diagnostic in field_report.about_sample() {
+                if diagnostic.shown == Shown::Always || records.len() >= SAMPLE_MIN {
+                    log.remark(topic, &diagnostic);
+                }
             }
         }
     }
