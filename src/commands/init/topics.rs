@@ -132,9 +132,15 @@ pub(super) fn fit_to_existing_tables(
     let mut count = 0;
     for (nth, topic) in topics.iter_mut().enumerate() {
         let Some(columns) = tables.columns(&names[nth]) else { continue };
-        let request =
-            ProposalRequest { existing_columns: Some(&columns), ..request(init, &topic.name, &names[..nth]) };
-        topic.proposal = connector.propose(&request, &topic.records()).map_err(CliError::preflight)?;
+        let primary_key = tables.primary_key(&names[nth]);
+        let request = ProposalRequest {
+            existing_columns: Some(&columns),
+            existing_primary_key: primary_key.as_ref(),
+            ..request(init, &topic.name, &names[..nth])
+        };
+        topic.proposal = connector
+            .propose(&request, &topic.records())
+            .map_err(|why| CliError::preflight(format!("topic {}: {why}", topic.name)))?;
         count += 1;
     }
     Ok(count)

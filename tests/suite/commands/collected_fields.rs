@@ -45,7 +45,7 @@ impl<H: TestDatabase> GeneratedPipeline<H> {
         let pipeline = Self::created(1, &[SAMPLE]).await;
         pipeline.execute("CREATE UNIQUE INDEX by_id ON {table} (id)").await;
         pipeline.edit("mode = \"insert\"", "mode = \"upsert\"\nkey = [\"id\"]\nkey_from = \"value\"");
-        pipeline.edit("flatten =", "delete = \"none\"\nflatten =");
+        pipeline.edit("\"row:kafka_tombstone\"", "\"none\"");
         pipeline
     }
 }

@@ -3,6 +3,7 @@
 mod csv;
 mod envelopes;
 mod guesses;
+mod tombstones;
 
 use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::Record;

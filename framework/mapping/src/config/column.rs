@@ -77,6 +77,7 @@ impl ColumnOptions {
             ValueInterpretation::ALL.iter().find(|(known, _)| *known == name).map(|(_, reading)| *reading);
         self.conversion = match name {
             "big-endian" => Some(ValueConversion::BigEndian),
+            "bytes" => Some(ValueConversion::BYTES),
             "json" => Some(ValueConversion::Json),
             "number" => Some(ValueConversion::Number),
             "text" => Some(ValueConversion::Text),
@@ -98,6 +99,7 @@ impl ColumnOptions {
 
         let names = ValueInterpretation::ALL.iter().map(|(name, _)| *name).chain([
             "latin1",
+            "bytes",
             "big-endian",
             "decimal:<scale>",
             "number",

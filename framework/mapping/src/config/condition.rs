@@ -11,6 +11,7 @@ use serde_json::{Map, Value};
 
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, csv_boolean};
 use crate::decode::arena::RecordArena;
+use crate::decode::csv::CsvFormat;
 use crate::decode::document::JsonNode;
 use crate::decode::schema::{Encoding, LogicalType};
 use crate::dialect::capability::Class;
@@ -57,6 +58,7 @@ pub(crate) enum FoundField<'b> {
     /// A value of a CSV line.
     Csv {
         text: Cow<'b, str>,
+        format: &'b CsvFormat,
         /// Whether it is NULL for a number or a time, as `""` is from a program that quotes every value.
         is_blank: bool,
         /// Whether some column stores it even if it is blank.
@@ -126,8 +128,8 @@ impl Condition {
         let Some(found) = found else { return Some(matches!(self, Self::Exists(false))) };
 
         Some(match (self, found) {
-            (Self::OneOf(values), FoundField::Csv { text, .. }) => {
-                values.iter().any(|value| value.is_spelled(text))
+            (Self::OneOf(values), FoundField::Csv { text, format, .. }) => {
+                values.iter().any(|value| value.is_spelled(text, format))
             }
             (Self::OneOf(values), _) => {
                 found.has_text(is_debezium, |text| values.iter().any(|value| value.is(text)))
@@ -173,18 +175,13 @@ impl AcceptedValue {
     }
 
     /// Returns whether a CSV value is this one, in any spelling that a column of its type accepts.
-    fn is_spelled(&self, text: &str) -> bool {
+    fn is_spelled(&self, text: &str, format: &CsvFormat) -> bool {
         match self.boolean {
-            Some(boolean) => csv_boolean(unpadded(text)) == Some(boolean),
-            None if self.is_number => self.is(unpadded(text)),
+            Some(boolean) => csv_boolean(format.unpadded(text)) == Some(boolean),
+            None if self.is_number => self.is(format.unpadded(text)),
             None => self.is(text),
         }
     }
-}
-
-/// Removes the spaces around a CSV value, as a column does unless it stores text.
-fn unpadded(text: &str) -> &str {
-    text.trim_matches(' ')
 }
 
 impl<'b> FoundField<'b> {
@@ -192,11 +189,13 @@ impl<'b> FoundField<'b> {
         (!value::is_null(node.raw)).then_some(Self::Json(node))
     }
 
-    /// Returns a CSV value. The marker `null` between spaces, as in `1, NA`, is blank unless it is a number.
-    pub(super) fn of_csv(text: Cow<'b, str>, null: Option<&str>, is_text: bool) -> Self {
-        let inner = unpadded(&text);
-        let is_padded_marker = null == Some(inner) && inner != text && Decimal::parse(inner).is_none();
-        Self::Csv { is_blank: inner.is_empty() || is_padded_marker, text, is_text }
+    /// Returns a CSV value, unless it is NULL in all its columns. The marker `null` between blanks, as in
+    /// `1, NA`, is blank unless it is a number.
+    pub(super) fn of_csv(text: Cow<'b, str>, format: &'b CsvFormat, is_text: bool) -> Option<Self> {
+        let (inner, is_marker) = (format.unpadded(&text), format.is_typed_null(&text));
+        let is_padded_marker = format.is_padded_null(&text) && Decimal::parse(inner).is_none();
+        let is_blank = inner.is_empty() || is_marker || is_padded_marker;
+        (is_text || !is_marker).then_some(Self::Csv { text, format, is_blank, is_text })
     }
 
     /// Returns the text of a string, a number or a boolean.
@@ -244,7 +243,7 @@ impl<'b> FoundField<'b> {
             Self::Json(node) if node.raw.starts_with(['"', '{']) => {
                 converted(*node, Class::Decimal, is_debezium)
             }
-            Self::Csv { text, .. } => Some(unpadded(text).into()),
+            Self::Csv { text, format, .. } => Some(format.unpadded(text).into()),
             _ => self.text(),
         }
     }

@@ -278,7 +278,8 @@ pub(crate) fn check_compatible(sections: &[TableMappingSection]) -> Result<(), &
     if texts.next().is_some_and(|first| texts.any(|other| other != first)) {
         return Err(
             "a value is decoded once for all table mappings; with format = \"text\" or \"csv\", every \
-             mapping that writes must have the same format, fields, delimiter, header and null",
+             mapping that writes must have the same format, fields, delimiter, header, null and \
+             null_in_text",
         );
     }
 

@@ -49,7 +49,8 @@ pub struct TableMappingSection {
     pub(crate) delete_when: Option<RecordFilter>,
     /// Whether `partitioned_by_table` is set.
     pub(crate) is_partitioned_by_table: bool,
-    /// The column that a soft delete sets.
+    /// The column that a soft delete sets, or that marks the row of a [written](Self::writes_tombstones)
+    /// tombstone.
     pub(crate) soft: Option<Located<String>>,
     pub(crate) truncate: Option<TruncateAction>,
     pub(crate) events: ChangeEventOptions,
@@ -182,6 +183,11 @@ impl TableMappingSection {
     /// Returns whether some records delete their row, or mark it as deleted.
     pub(crate) fn has_deleting_records(&self) -> bool {
         self.config.delete == Some(TombstoneAction::Tombstone) || self.deletes_by_value()
+    }
+
+    /// Returns whether `delete = "row:..."` is set, so that each tombstone becomes a row.
+    pub(crate) fn writes_tombstones(&self) -> bool {
+        self.soft.is_some() && self.config.delete == Some(TombstoneAction::None)
     }
 
     /// Returns whether a record with a value can delete its rows, other than as a change event.

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use super::condition::{AcceptedValue, Condition, FoundField};
 use super::field_path::FieldPath;
 use crate::convert::csv_boolean;
+use crate::decode::csv::CsvFormat;
 use crate::decode::document::{Document, JsonNode};
 use crate::decode::error::RecordError;
 use crate::decode::key::RecordKey;
@@ -39,8 +40,7 @@ pub(crate) struct FilterInput<'i, 'b> {
 
 /// What a filter must know to read the values of a CSV line as the columns do.
 pub(crate) struct CsvFields<'t> {
-    /// The option `null`.
-    pub(crate) null: Option<&'t str>,
+    pub(crate) format: &'t CsvFormat,
     /// The tested fields that some column stores even if they are blank.
     pub(crate) texts: Vec<&'t str>,
 }
@@ -234,11 +234,11 @@ impl<'i, 'b: 'i> FilterInput<'i, 'b> {
     /// Returns a field of the value, unless it is null. A value that has a schema is not CSV.
     fn field_of_value(self, path: &[String], node: JsonNode<'b>) -> Option<FoundField<'i>> {
         match (self.csv, path, self.value?.schema) {
-            (Some(csv), [name], None) => Some(FoundField::of_csv(
+            (Some(csv), [name], None) => FoundField::of_csv(
                 value::text(node.raw).ok()?,
-                csv.null,
+                csv.format,
                 csv.texts.contains(&name.as_str()),
-            )),
+            ),
             _ => FoundField::of_node(node),
         }
     }

@@ -2,6 +2,7 @@
 
 use oncesink_engine::Reason;
 
+use super::options::ValueConversion;
 use super::{ColumnConverter, ConversionContext};
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
@@ -18,10 +19,6 @@ pub(crate) fn csv_boolean(text: &str) -> Option<bool> {
 impl ColumnConverter {
     /// Converts a CSV value, which is a string or null. Numeric and time columns can read a string as it is.
     pub(crate) fn convert_csv<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> Value<'b> {
-        let value = match self.unpadded_text(value, arena) {
-            Some(text) => json::parse_value(arena.keep(&json::string(&text))),
-            None => value,
-        };
         let convert =
             |value| self.convert(&FieldValue::without_schema(value), ConversionContext::generic(arena));
         let text = match (value::text(arena.json(value)), self.form.reading) {
@@ -63,24 +60,21 @@ impl ColumnConverter {
         }
     }
 
-    /// Removes the spaces around a number, a time, a boolean or a UUID, as in the line `1, 1.50`. Returns
-    /// `None` if there are no such spaces.
-    #[inline]
-    pub(crate) fn unpadded_text<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> Option<String> {
-        let raw = arena.json(value);
-        if !raw.starts_with("\" ") && !raw.ends_with(" \"") {
-            return None;
-        }
-
+    /// Returns whether the column ignores the blanks around this CSV value, as in the line `1, 1.50`.
+    pub(crate) fn ignores_padding(&self, text: &str) -> bool {
         let has_type =
             self.is_number() || self.is_time() || matches!(self.class, Class::Boolean | Class::Uuid);
-        let is_in_pattern =
-            |text: &str| self.time_format.as_ref().is_some_and(|format| format.to_iso(text).is_ok());
-        match value::text(raw) {
-            Ok(text) if has_type && !self.imitates_connect() && !is_in_pattern(&text) => {
-                Some(text.trim_matches(' ').to_owned())
+        let is_in_pattern = || self.time_format.as_ref().is_some_and(|format| format.to_iso(text).is_ok());
+        has_type && !self.imitates_connect() && !is_in_pattern()
+    }
+
+    /// Returns whether a word such as `NA` can be an ordinary value of the column.
+    pub(crate) fn holds_words(&self) -> bool {
+        self.detail.element.is_none()
+            && match self.class {
+                Class::Text | Class::FoldedText | Class::Enum | Class::Set | Class::Bytes => true,
+                Class::Untyped => !self.detail.is_parsed && self.conversion != Some(ValueConversion::Number),
+                _ => false,
             }
-            _ => None,
-        }
     }
 }

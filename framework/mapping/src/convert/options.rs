@@ -53,3 +53,8 @@ pub(crate) enum EpochUnitOption {
     /// The unit depends on the column's fractional digits, by the same rule as in Debezium.
     Adaptive,
 }
+
+impl ValueConversion {
+    /// `as = "bytes"`, which changes no value. It only says that the column is binary.
+    pub(crate) const BYTES: Self = Self::Binary { is_latin1: false, pad_to: None };
+}

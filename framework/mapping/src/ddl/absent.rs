@@ -11,7 +11,7 @@ use crate::config::template::TableName;
 use crate::convert::options::ValueConversion;
 use crate::declared::{DeclaredTable, TableFactory};
 use crate::decode::arena::RecordArena;
-use crate::map::mapping::Mapping;
+use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::route::router::RecordRouter;
 use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::route::topic::{TableRoute, TopicRoutes};
@@ -48,13 +48,19 @@ impl<T: Table> TableFactory<T> {
         let mut mapping = Mapping::of(bare, Arc::new((self.table)(&DeclaredTable::named(&name))))?;
         (mapping.mode, mapping.section) = (section.config.mode, section.clone());
         mapping.reads_key = mapping.mode != Mode::Insert || mapping.replaces();
+        if section.writes_tombstones() {
+            mapping.tombstones = TombstonePolicy::Write;
+        }
 
         // Mark the fields that this mapping will use, so that other mappings do not need columns for them.
         for keys in section.columns.values().map(|keys| &keys.value) {
             for place in &keys.from {
                 match place {
                     FieldPath::Record(Path::Key(_)) => {
-                        mapping.reads_key |= keys.conversion != Some(ValueConversion::BigEndian)
+                        mapping.reads_key |= !matches!(
+                            keys.conversion,
+                            Some(ValueConversion::BigEndian | ValueConversion::BYTES)
+                        )
                     }
                     FieldPath::Record(Path::Value(path))
                         if !path.is_empty() && mapping.in_row(place).is_none() =>

@@ -31,7 +31,7 @@ const ADVISED_COLUMNS_MAX: usize = 3;
 const ADVICE_LABEL: &str = ". Remedy:";
 
 const NULL_MARKER: &str = "read a marker for a missing value as NULL, name it in the mapping, as in null = \"NA\", which also \
-     turns a real text \"NA\" in any column into NULL";
+     turns a real text \"NA\" into NULL unless you set null_in_text = false";
 const OTHER_MARKER: &str = "write NULL, send the one marker that the option null names, without quotes";
 const ZERO_DATES: &str = "write NULL for MySQL's zero dates, set non_finite = \"null\" in the table mapping";
 const DEAD_LETTERS: &str = "set such records aside as dead letters, use on_bad_record = \"dead-letter\"";

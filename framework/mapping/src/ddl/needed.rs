@@ -31,10 +31,21 @@ use crate::route::topic::TopicRoutes;
 use crate::sink::Database;
 use crate::table::column::{Column, Table};
 
+/// The primary key of a table that exists.
+#[derive(Debug)]
+pub struct ExistingPrimaryKey {
+    pub(crate) columns: Vec<String>,
+    /// Whether a sequence or AUTO_INCREMENT fills one of these columns.
+    pub(crate) is_generated: bool,
+}
+
 /// The tables of a sink, together with the statements that the records seen so far need.
 pub trait DdlPlan: Send + Sync {
     /// Returns the columns of the table that the configuration calls `table`, or `None` if it does not exist.
     fn columns(&self, table: &str) -> Option<Vec<Column>>;
+
+    /// Returns the primary key of that table, if it has one.
+    fn primary_key(&self, table: &str) -> Option<ExistingPrimaryKey>;
 
     /// Returns the plan that also covers these records of a topic. Records that are not waiting to be written
     /// only give the types for the tables and columns that the configuration names.
@@ -115,8 +126,15 @@ struct PlannedTables<T> {
 
 impl<T: Table> DdlPlan for PlannedTables<T> {
     fn columns(&self, table: &str) -> Option<Vec<Column>> {
-        let (_, table) = self.tables.iter().find(|(name, _)| name.display() == table)?;
-        Some(table.columns().to_vec())
+        Some(self.table_named(table)?.columns().to_vec())
+    }
+
+    fn primary_key(&self, table: &str) -> Option<ExistingPrimaryKey> {
+        let table = self.table_named(table)?;
+        let columns = table.primary_key();
+        let mut generated = table.behaviour().sequence_columns.iter().map(|index| &table.columns()[*index]);
+        let is_generated = generated.any(|column| columns.contains(&column.name));
+        (!columns.is_empty()).then_some(ExistingPrimaryKey { columns, is_generated })
     }
 
     fn with_records(
@@ -215,6 +233,10 @@ impl<T: Table> PlannedTables<T> {
             }
         }
         Ok(can_continue)
+    }
+
+    fn table_named(&self, table: &str) -> Option<&T> {
+        self.tables.iter().find(|(name, _)| name.display() == table).map(|(_, table)| &**table)
     }
 
     fn create_table(&mut self, name: TableName, layout: &TableLayout) {

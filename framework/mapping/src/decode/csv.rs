@@ -20,6 +20,10 @@ use crate::value;
 use crate::value::Value;
 
 const LINE_ENDS: [char; 2] = ['\r', '\n'];
+const BLANKS: [char; 2] = [' ', '\t'];
+
+/// The marker for NULL in the exports of MySQL and Postgres, which has no other meaning.
+const ESCAPED_NULL: &str = "\\N";
 
 type CsvLine<'t> = Vec<Option<Cow<'t, str>>>;
 
@@ -44,6 +48,8 @@ pub(crate) struct CsvFormat {
     pub(crate) header: CsvHeaderPolicy,
     /// An additional text that stands for NULL.
     pub(crate) null: Option<String>,
+    /// Whether that text is NULL in a text column too. If it is not, each column decides for itself.
+    pub(crate) null_in_text: bool,
     /// The fields whose columns have `optional = true`.
     pub(crate) optional: Vec<String>,
     /// The header of a sample, if its names are not those in `fields`. Only a proposal has one.
@@ -54,8 +60,9 @@ pub(crate) struct CsvFormat {
 /// formats, but each has its own optional fields.
 impl PartialEq for CsvFormat {
     fn eq(&self, other: &Self) -> bool {
-        let Self { fields, delimiter, header, null, optional: _, unlisted_header: _ } = self;
-        (fields, delimiter, header, null) == (&other.fields, &other.delimiter, &other.header, &other.null)
+        let Self { fields, delimiter, header, null, null_in_text, optional: _, unlisted_header: _ } = self;
+        (fields, delimiter, header) == (&other.fields, &other.delimiter, &other.header)
+            && (null, null_in_text) == (&other.null, &other.null_in_text)
     }
 }
 
@@ -66,6 +73,7 @@ impl CsvFormat {
             delimiter,
             header: CsvHeaderPolicy::Error,
             null: None,
+            null_in_text: true,
             optional: Vec::new(),
             unlisted_header: None,
         }
@@ -101,22 +109,56 @@ impl CsvFormat {
         }
     }
 
+    /// Returns whether blanks beside a delimiter can only be padding. With a single field, or between spaces,
+    /// a tab may be the real delimiter.
+    fn has_padding(&self) -> bool {
+        self.fields.len() != 1 && self.delimiter != ' '
+    }
+
+    /// Removes the blanks around a value, as a column for numbers, times, booleans or UUIDs does.
+    pub(crate) fn unpadded<'t>(&self, text: &'t str) -> &'t str {
+        if self.has_padding() { text.trim_matches(BLANKS) } else { text.trim_matches(' ') }
+    }
+
+    /// Returns whether a decoded value is the marker of the option `null`, which is left to the columns
+    /// because of `null_in_text = false`.
+    #[inline]
+    pub(crate) fn is_typed_null(&self, text: &str) -> bool {
+        !self.null_in_text && self.null.as_deref() == Some(text)
+    }
+
+    /// Returns whether a decoded value is the marker of the option `null` between blanks, as in `1, NA`.
+    pub(crate) fn is_padded_null(&self, text: &str) -> bool {
+        self.null.as_deref().is_some_and(|marker| marker != text && marker == self.unpadded(text))
+    }
+
+    /// Returns the marker that is NULL whatever its column is.
+    fn null_of_every_column(&self) -> Option<&str> {
+        self.null.as_deref().filter(|_| self.null_in_text)
+    }
+
     /// Writes an object for one line, and an array for any other number of lines. If the configuration
     /// `skips` some records by their value, a header is written like any line; see
     /// [`CsvFormat::refuse_header`]. A line may lack its last `optional` values.
     pub(super) fn json(
         &self,
         text: &str,
+        has_key: bool,
         skips: bool,
         optional: usize,
         out: &mut JsonWriter<'_>,
     ) -> Result<(), RecordError> {
         out.begin(text.len(), self.fields.iter().map(String::len).sum());
         // Spreadsheets begin a file with a byte order mark.
-        let mut rest = self.skip_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
-        if self.is_blank(text) {
-            out.raw("[]");
-            return out.check();
+        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+        let mut rest = self.skip_blank_lines(text);
+        if rest.is_empty() && self.fields.len() > 1 {
+            // Beside a key, the line `,,` says that all fields of that key are null.
+            rest = text.trim_matches(LINE_ENDS);
+            if !has_key || rest.is_empty() || rest.contains(LINE_ENDS) {
+                out.raw("[]");
+                return out.check();
+            }
         }
 
         let mut separator = "[";
@@ -124,7 +166,7 @@ impl CsvFormat {
             let line = self.line(&mut rest).and_then(|line| self.checked(line, skips, optional));
             let line =
                 line.map_err(|why| RecordError::invalid_record(format_args!("row {nth} of the CSV {why}")))?;
-            rest = self.skip_empty_lines(rest);
+            rest = self.skip_blank_lines(rest);
             match line {
                 Some(line) if nth == 1 && rest.is_empty() => {
                     self.object(&line, out);
@@ -166,7 +208,7 @@ impl CsvFormat {
     }
 
     /// Returns whether a text has only empty lines that are skipped.
-    pub(super) fn is_blank(&self, text: &str) -> bool {
+    pub(super) fn has_only_empty_lines(&self, text: &str) -> bool {
         self.fields.len() > 1
             && self.skip_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text)).is_empty()
     }
@@ -174,6 +216,21 @@ impl CsvFormat {
     /// Skips empty lines, unless there is only one field. An empty line is then a null.
     fn skip_empty_lines<'t>(&self, text: &'t str) -> &'t str {
         if self.fields.len() == 1 { text } else { text.trim_start_matches(LINE_ENDS) }
+    }
+
+    /// Like [`Self::skip_empty_lines`], but also skips lines of only blanks and delimiters. A spreadsheet
+    /// writes an empty row as `,,,`.
+    fn skip_blank_lines<'t>(&self, text: &'t str) -> &'t str {
+        if self.fields.len() == 1 {
+            return text;
+        }
+
+        match text
+            .find(|next| next != self.delimiter && !BLANKS.contains(&next) && !LINE_ENDS.contains(&next))
+        {
+            Some(data) => &text[text[..data].rfind(LINE_ENDS).map_or(0, |end| end + 1)..],
+            None => "",
+        }
     }
 
     fn line<'t>(&self, rest: &mut &'t str) -> Result<CsvLine<'t>, String> {
@@ -212,14 +269,18 @@ impl CsvFormat {
                 return Err("a space before the opening quote");
             }
             *rest = after;
-            return Ok((!value.is_empty() && self.null.as_deref() != Some(value)).then_some(value.into()));
+            let is_marker = self.null_of_every_column().is_some_and(|marker| {
+                marker == value
+                    || (marker == ESCAPED_NULL && self.has_padding() && self.is_padded_null(value))
+            });
+            return Ok((!value.is_empty() && !is_marker).then_some(value.into()));
         };
         let mut end = 0;
         loop {
             end += quoted[end..].find('"').ok_or("a quote that is not closed")?;
             *rest = &quoted[end + 1..];
             if !rest.starts_with('"') {
-                let is_null = end == 0 && self.null.as_deref() == Some("");
+                let is_null = end == 0 && self.null_of_every_column() == Some("");
                 return Ok((!is_null).then(|| quoted[..end].replace("\"\"", "\"").into()));
             }
             end += 2;
@@ -317,7 +378,8 @@ mod tests {
         let arena = RecordArena::default();
         let (csv, mut out) =
             (CsvFormat::new(vec!["id".into(), "note".into()], Some(delimiter))?, JsonWriter::new(&arena));
-        csv.json(text, false, 0, &mut out).map_err(|error| format!("{}: {error}", error.reason.code()))?;
+        csv.json(text, false, false, 0, &mut out)
+            .map_err(|error| format!("{}: {error}", error.reason.code()))?;
         Ok(serde_json::from_str(out.since(0).unwrap()).unwrap())
     }
 
@@ -352,8 +414,8 @@ mod tests {
     }
 
     #[test]
-    fn a_record_of_empty_lines_has_no_row() {
-        for text in ["", "\n", "\r\n\r\n", "\u{feff}"] {
+    fn a_record_of_blank_lines_has_no_row() {
+        for text in ["", "\n", "\r\n\r\n", "\u{feff}", ",", "\u{feff},,,\r\n \t\n , "] {
             assert_eq!(read(text, ","), Ok(json!([])), "{text:?}");
         }
     }
@@ -365,7 +427,7 @@ mod tests {
 
         for (text, is_accepted) in [("1", true), ("1;a", false)] {
             assert_eq!(
-                csv.json(text, false, 1, &mut JsonWriter::new(&arena)).is_ok(),
+                csv.json(text, false, false, 1, &mut JsonWriter::new(&arena)).is_ok(),
                 is_accepted,
                 "{text:?}"
             );
@@ -375,7 +437,11 @@ mod tests {
     proptest! {
         #[test]
         fn quoted_values_and_nulls_round_trip(
-            rows in prop::collection::vec(prop::array::uniform2(prop::option::of("[a\"\r\n,;§\t ]{0,4}")), 2..4),
+            rows in prop::collection::vec(
+                prop::array::uniform2(prop::option::of("[a\"\r\n,;§\t ]{0,4}"))
+                    .prop_filter("a row of nulls is skipped", |row| row.iter().any(Option::is_some)),
+                2..4,
+            ),
             delimiter in "[,;§\t ]",
         ) {
             let quoted = |value: Option<String>| value.map(|text| format!("\"{}\"", text.replace('"', "\"\""))).unwrap_or_default();

@@ -88,7 +88,7 @@ impl TextDecoder<'_> {
         match self.format {
             // Such a record may be meant as a delete, or may carry the ID of an event.
             TextFormat::Csv(csv)
-                if csv.is_blank(text)
+                if csv.has_only_empty_lines(text)
                     && (record.key().is_some() || record.headers().iter().next().is_some()) =>
             {
                 Err(RecordError::invalid_record(
@@ -96,7 +96,7 @@ impl TextDecoder<'_> {
                 ))
             }
             TextFormat::Csv(csv) => csv
-                .json(text, self.skips_by_value, self.optional_values, out)
+                .json(text, record.key().is_some(), self.skips_by_value, self.optional_values, out)
                 .and_then(|()| out.keep_since(0)),
             TextFormat::Whole => Ok(out.arena.json(Value::Text(text))),
         }

@@ -147,6 +147,8 @@ pub(crate) enum TombstonePolicy {
     Bad,
     Skip,
     Delete,
+    /// It becomes a row, which has only the values from outside the record's value.
+    Write,
 }
 
 impl<T: Table> Mapping<T> {
@@ -250,6 +252,7 @@ impl<T: Table> Mapping<T> {
             surroundings: Surroundings::new(section.other_topic.clone()),
             unknown,
             tombstones: match config.delete {
+                _ if section.writes_tombstones() => TombstonePolicy::Write,
                 None => TombstonePolicy::Bad,
                 Some(TombstoneAction::None) => TombstonePolicy::Skip,
                 Some(TombstoneAction::Tombstone) => TombstonePolicy::Delete,
@@ -545,6 +548,7 @@ fn check_supported<T: Table>(section: &TableMappingSection, table: &T) -> Result
         ("mode = \"skip\"", section.write_mode == WriteMode::Skip),
         ("add", !merges && section.columns.values().any(|options| options.value.add)),
         ("newer", !merges && section.newer.is_some()),
+        ("delete = \"row:...\"", !merges && section.writes_tombstones()),
         ("soft deletes", !merges && section.soft.is_some()),
         // Only the bundled connectors say which columns have a default.
         ("optional for a whole table mapping", section.optional && table.dialect().is_none()),

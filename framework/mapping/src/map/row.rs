@@ -17,6 +17,7 @@
 
 mod check;
 mod complete;
+mod csv;
 mod encode;
 mod find;
 mod labels;

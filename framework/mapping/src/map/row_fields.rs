@@ -91,7 +91,9 @@ impl<'b> FieldSlotAssignment<'b> {
                 .retain(|(nth, _)| !(mapping.flattens_alone && mapping.flattens(&list.names[*nth])));
             assignment.partly_read.sort_unstable();
         }
-        if let Some(column) = &mapping.section.soft {
+        if let Some(column) = &mapping.section.soft
+            && !mapping.section.writes_tombstones()
+        {
             let has_name = |nth: &usize| mapping.section.naming.matches(&list.names[*nth], &column.value);
             assignment.own_delete_mark = assignment.unmapped.iter().copied().find(has_name);
         }

@@ -289,6 +289,9 @@ impl<T: Table> Mapping<T> {
             _ if keys.has_source() && column.takes == AcceptedValueKind::Generated => {
                 return Err("the column is computed by the database".to_owned());
             }
+            (_, Some(ValueConversion::BYTES)) if column.takes != AcceptedValueKind::Bytes => {
+                return unsuited("bytes");
+            }
             (_, Some(ValueConversion::Binary { is_latin1, .. }))
                 if column.takes != AcceptedValueKind::Bytes =>
             {
@@ -329,14 +332,14 @@ impl<T: Table> Mapping<T> {
             (_, Some(ValueConversion::Decimal(scale))) if !takes_numbers => {
                 return unsuited(&format!("decimal:{scale}"));
             }
-            (_, Some(ValueConversion::BigEndian))
+            (_, Some(how @ (ValueConversion::BigEndian | ValueConversion::BYTES)))
                 if keys.from.is_empty() || !keys.from.iter().all(is_bytes) =>
             {
-                return Err(
-                    "as = \"big-endian\" reads the bytes of a whole key, value or header; set from = \"key\", \
+                let word = if how == ValueConversion::BYTES { "bytes" } else { "big-endian" };
+                return Err(format!(
+                    "as = {word:?} reads the bytes of a whole key, value or header; set from = \"key\", \
                      \"value\" or \"header.<name>\""
-                        .to_owned(),
-                );
+                ));
             }
             _ => {}
         }
@@ -360,8 +363,9 @@ impl<T: Table> Mapping<T> {
         if is_free && converter.detail.element.is_none() && (is_time || is_flag) {
             return Ok(index);
         }
+        let prefix = if self.section.writes_tombstones() { "row" } else { "soft" };
         Err(format!(
-            "delete = \"soft:{name}\": column {}.{name} is {}; use a boolean, text or nullable timestamp \
+            "delete = \"{prefix}:{name}\": column {}.{name} is {}; use a boolean, text or nullable timestamp \
              column that no field is mapped to",
             self.table.display(),
             column.type_name

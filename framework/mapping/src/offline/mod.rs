@@ -24,7 +24,7 @@ pub use crate::ddl::advice::without_advice;
 #[doc(hidden)]
 pub use crate::ddl::generated_key::{generated_key, with_primary_key};
 pub use crate::ddl::limits::FEWER_COLUMNS;
-pub use crate::ddl::needed::{DdlPlan, read_ddl_plan};
+pub use crate::ddl::needed::{DdlPlan, ExistingPrimaryKey, read_ddl_plan};
 pub use crate::ddl::survey::FieldSurvey;
 pub use crate::declared::parse::tables;
 pub use crate::declared::{DeclaredColumn, DeclaredTable, DeclaredType, TableFactory};

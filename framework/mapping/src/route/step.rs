@@ -132,6 +132,9 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
             let mut step = |action, element| on_step(&self.step(section, mapping, action, element));
             let reject = |error| Box::new(mapping.reject(self.record, error, None));
             match (self.value, &mapping.section.rows) {
+                (None, _) if mapping.tombstones == TombstonePolicy::Write => {
+                    step((RowAction::Write, None), None)?
+                }
                 (None, _) => {
                     if deletes_by_tombstone(mapping).map_err(reject)? {
                         step((RowAction::Delete, None), None)?;

@@ -29,7 +29,7 @@ impl<T: Table> TopicRoutes<T> {
                     || columns_of(mapping, &place).any(|column| stores_blank(mapping, column, arena))
             })
         };
-        Some(CsvFields { null: format.null.as_deref(), texts: tested.filter(is_text).collect() })
+        Some(CsvFields { format, texts: tested.filter(is_text).collect() })
     }
 
     /// Finds the columns of the fields whose presence deletes or skips. Sets `typed_marks`, and the

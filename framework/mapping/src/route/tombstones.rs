@@ -118,7 +118,7 @@ pub(super) fn deletes_by_tombstone<T: Table>(mapping: &Mapping<T>) -> Result<boo
         TombstonePolicy::Delete => {
             Ok(!mapping.ignores_tombstones() && !mapping.section.events.skips_tombstones())
         }
-        TombstonePolicy::Skip => Ok(false),
+        TombstonePolicy::Skip | TombstonePolicy::Write => Ok(false),
     }
 }
 

@@ -1,7 +1,9 @@
 //! `init` proposes nothing that changes a value of CSV, stores a header or skips a line of data.
 
 use super::{GeneratedPipeline, RUN};
-use crate::harness::{Sqlite, TestDatabase};
+use crate::harness::{Sqlite, TestDatabase, on_all};
+
+on_all!(padded_values_get_their_types, a_guessed_null_marker_leaves_text_alone);
 
 /// Runs `init` with these flags, and then the sink. Returns an expression for each row, as a SQL literal.
 async fn stored(records: &[&str], flags: &str, expression: &str) -> Vec<String> {
@@ -65,4 +67,42 @@ async fn a_first_line_without_any_of_the_given_names_is_data() {
         stored(&["Ada,absent", "Bo,9"], "--csv-fields name,score", "score").await,
         ["'absent'", "'9'"]
     );
+}
+
+async fn padded_values_get_their_types<H: TestDatabase>() {
+    let lines = [
+        ",,,,",
+        "id, total, day, paid, note",
+        "1, 9.5, 2026-01-05, true, a ",
+        " , ,,,",
+        "2,\t10.25\t,\t2026-01-06 ,\tfalse, \\N\n,,,,\n3, \\N, , \t,b",
+    ];
+    let pipeline = GeneratedPipeline::<H>::created(1, &lines).await;
+    let commands = format!("oncesink check && {RUN} && oncesink verify");
+    pipeline.folder.assert_output(&commands, 0, "").await;
+
+    assert_eq!(pipeline.database.count(&pipeline.topic).await, 3);
+    for row in [
+        "id = 1 AND total < 10 AND day = '2026-01-05' AND paid AND concat(note, '.') = ' a .'",
+        "id = 2 AND total > 10 AND day = '2026-01-06' AND NOT paid AND note IS NULL",
+        "id = 3 AND total IS NULL AND day IS NULL AND paid IS NULL AND note = 'b'",
+    ] {
+        assert_eq!(pipeline.rows_where(row).await, 1, "{row}");
+    }
+}
+
+#[tokio::test]
+async fn tabs_after_commas_are_padding() {
+    assert_eq!(stored(&["1,\t5,\ta", "2,\t6,\tb"], "", "column_1 + column_2").await, ["6", "8"]);
+    assert_eq!(stored(&["a,b\t5", "c,d\t6"], "", "column_2").await, ["5", "6"]);
+}
+
+async fn a_guessed_null_marker_leaves_text_alone<H: TestDatabase>() {
+    let pipeline = GeneratedPipeline::<H>::created(1, &["id,height,land", "1,NA,DE", "2,5,NA"]).await;
+    pipeline.produce(&["3,7,NA", "NA, NA,FR"]).await;
+    pipeline.folder.assert_output(&format!("{RUN} && oncesink verify"), 0, "").await;
+
+    assert_eq!(pipeline.rows_where("land = 'NA' AND height > 0").await, 2);
+    assert_eq!(pipeline.rows_where("height IS NULL").await, 2);
+    assert_eq!(pipeline.rows_where("id IS NULL AND land = 'FR'").await, 1);
 }

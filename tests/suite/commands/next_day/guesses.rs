@@ -96,12 +96,13 @@ async fn a_null_marker_does_not_make_numbers_text<H: TestDatabase>() {
 }
 
 #[tokio::test]
-async fn a_null_marker_is_set_only_if_it_has_no_other_meaning() {
+async fn a_null_marker_is_set_if_it_stands_beside_typed_values() {
     for (lines, marker, note) in [
         ("1,a\n\\N,\\N", Some("\\N"), "\\N seems to mark"),
         ("2026-11-30,a\nNULL,NULL", Some("NULL"), "NULL seems to mark"),
         ("1,\"a\"\nNA,NA", Some("NA"), "NA seems to mark"),
-        ("1,DE\nNA,NA", None, "contain NA, and are stored as text: \"column_1\", \"column_2\""),
+        ("1,DE\nNA,NA", Some("NA"), "NULL in the columns that are not text"),
+        ("1,DE\n2,NA", None, "contain NA, and are stored as text: \"column_2\""),
         ("1,2,3\nNA,NA,?", Some("NA"), "contain ?, and are stored as text: \"column_3\""),
         ("1,a\nunknown,b", None, "plain numbers without quotes: \"column_1\"."),
         ("1,\n2,", None, "null in every sampled record: column_2."),

@@ -1,8 +1,16 @@
-//! Header lines, NULL and optional fields in CSV.
+//! Header lines, blanks, NULL and optional fields in CSV.
 
-use super::case::{Case, v};
+use super::case::{Case, kv, v};
 
-cases!(a_header_never_becomes_a_row, null_has_several_spellings, the_last_fields_can_be_optional);
+cases!(
+    a_header_never_becomes_a_row,
+    null_has_several_spellings,
+    the_last_fields_can_be_optional,
+    tabs_are_padding_beside_a_delimiter,
+    blank_lines_have_no_row,
+    a_marker_can_leave_text_alone,
+    conditions_ignore_padding
+);
 
 fn a_header_never_becomes_a_row() -> Case {
     const CSV: &str = r#""table":"t","format":"csv","fields":["code","name"]"#;
@@ -49,4 +57,74 @@ fn the_last_fields_can_be_optional() -> Case {
             ["1|a|null|null", "2|b|X|null", "3|c|Y|7"],
         )
         .bad([1, 2, 3].map(|offset| ("t", 0, offset, "invalid_record", None)))
+}
+
+fn tabs_are_padding_beside_a_delimiter() -> Case {
+    const CSV: &str = r#""table":"t","format":"csv""#;
+    Case::new("CREATE TABLE t (id integer, name varchar(9), day date)", "")
+        .tables(&format!(
+            r#""t":{{{CSV},"fields":["id","name","day"],"null":"\\N"}},"one":{{{CSV},"fields":["id"]}},
+               "spaces":{{{CSV},"fields":["id","name"],"delimiter":" "}}"#
+        ))
+        .records(["\t1 , a, \t2026-11-30\t", "2,\t\\N ,\t", "3,\" \\N\", \\N", "4,a,,"].map(v))
+        .records([" 5 ", "6\t"].map(|line| v(line).at("one", 0)))
+        .records(["\" 7\" a", "8\t a"].map(|line| v(line).at("spaces", 0)))
+        .rows(
+            "SELECT * FROM t ORDER BY id",
+            ["1| a|2026-11-30", "2|null|null", "3| \\N|null", "5|null|null", "7|a|null"],
+        )
+        .bad([
+            ("t", 0, 3, "invalid_record", None),
+            ("one", 0, 1, "not_a_number", Some("id")),
+            ("spaces", 0, 1, "not_a_number", Some("id")),
+        ])
+}
+
+fn blank_lines_have_no_row() -> Case {
+    const CSV: &str = r#""table":"t","format":"csv","columns":{"pos":"offset","topic":"topic"}"#;
+    Case::new("CREATE TABLE t (topic varchar(9), pos integer, a varchar(9), b varchar(9))", "")
+        .tables(&format!(r#""t":{{{CSV},"fields":["a","b"]}},"one":{{{CSV},"fields":["a"]}}"#))
+        .records([
+            v(","),
+            v(" ,\t,,\r\n"),
+            kv("k", ",\r\n"),
+            kv("k", ",\n,x\n , \n"),
+            v("\"\","),
+            kv("k", ",\n,"),
+        ])
+        .records([v("").at("one", 0)])
+        .rows("SELECT * FROM t ORDER BY pos", ["one|0|null|null", "t|2|null|null", "t|3|null|x", "t|4||null"])
+}
+
+fn a_marker_can_leave_text_alone() -> Case {
+    let mapping =
+        |options: &str| format!("{{ format = 'csv', fields = ['id', 'n', 'land'], null = 'NA'{options} }}");
+    Case::variants(
+        "CREATE TABLE {t} (id integer, n integer, land varchar(9))",
+        &[("everywhere", &mapping("")), ("typed", &mapping(", null_in_text = false"))],
+        &[v("1,NA,NA"), v("2, NA, NA")],
+    )
+    .rows("SELECT * FROM everywhere ORDER BY id", ["1|null|null", "2|null| NA"])
+    .rows("SELECT * FROM typed ORDER BY id", ["1|null|NA", "2|null| NA"])
+}
+
+fn conditions_ignore_padding() -> Case {
+    let mapping = |condition: &str| {
+        format!(
+            "{{ format = 'csv', fields = ['id', 'n'], null = 'NA', null_in_text = false, key_from = 'value', \
+               delete_when.'value.n'{condition} }}"
+        )
+    };
+    Case::variants(
+        "CREATE TABLE {t} (id integer PRIMARY KEY, n integer)",
+        &[
+            ("equal", &mapping(" = 5")),
+            ("large", &mapping(".at_least = 5")),
+            ("given", &mapping(".exists = true")),
+        ],
+        &[v("1,\t5"), v("2,NA"), v("3,\t"), v("4,\tNA"), v("5,4\t")],
+    )
+    .rows("SELECT id FROM equal ORDER BY id", ["2", "3", "4", "5"])
+    .rows("SELECT id FROM large ORDER BY id", ["2", "3", "4", "5"])
+    .rows("SELECT id FROM given ORDER BY id", ["2", "3", "4"])
 }

@@ -18,6 +18,7 @@ impl RawSection {
             .or_else(|| self.mode_conflict(write_mode))
             .or_else(|| self.format_conflict(write_mode))
             .or_else(|| self.merge_conflict(write_mode))
+            .or_else(|| self.tombstone_row_conflict(write_mode))
     }
 
     /// Fails if it is open what a record without unknown fields does to those that its row has collected.
@@ -236,8 +237,7 @@ impl RawSection {
         let by_key = is_by_key(write_mode);
         let adds = self.adds();
         let newer = self.newer.is_some();
-        let soft =
-            self.delete.as_ref().is_some_and(|delete| matches!(delete.value, DeleteOption(_, Some(_))));
+        let soft = self.deletes() && self.marks_rows();
         let truncates = self.truncates();
 
         first_conflict([
@@ -255,6 +255,30 @@ impl RawSection {
                  truncate = \"skip\", with which the rows stay when the source is truncated",
             ),
         ])
+    }
+
+    /// Checks the option `delete = "row:..."`.
+    fn tombstone_row_conflict(&self, write_mode: WriteMode) -> Option<&'static str> {
+        let writes_tombstones = self.marks_rows() && !self.deletes();
+
+        first_conflict([
+            (
+                writes_tombstones && write_mode != WriteMode::Insert,
+                "delete = \"row:...\" requires mode = \"insert\". In the modes upsert and update, delete = \
+                 \"tombstone\" deletes the row with a tombstone's key, and \"soft:...\" marks it. To skip \
+                 tombstones, set delete = \"none\"",
+            ),
+            (
+                writes_tombstones && (self.sql.is_some() || self.rows.is_some()),
+                "delete = \"row:...\" cannot be used with sql or rows; to skip tombstones, set \
+                 delete = \"none\"",
+            ),
+        ])
+    }
+
+    /// Returns whether the option `delete` names a column.
+    fn marks_rows(&self) -> bool {
+        self.delete.as_ref().is_some_and(|delete| delete.value.1.is_some())
     }
 
     /// Returns whether the option `delete` is set to delete rows, softly or not.

@@ -47,7 +47,8 @@ enum MissingRowOption {
     Ignore,
 }
 
-/// The value of the option `delete`, with the column name if it is `soft:<column>`.
+/// The value of the option `delete`, with the column name if it is `soft:<column>` or `row:<column>`. The
+/// latter deletes nothing.
 #[derive(Deserialize)]
 #[serde(try_from = "String")]
 struct DeleteOption(TombstoneAction, Option<String>);
@@ -56,12 +57,14 @@ impl TryFrom<String> for DeleteOption {
     type Error = String;
 
     fn try_from(word: String) -> Result<Self, String> {
-        match (word.as_str(), word.strip_prefix("soft:")) {
+        match (word.as_str(), word.split_once(':')) {
             ("none", _) => Ok(Self(TombstoneAction::None, None)),
             ("tombstone", _) => Ok(Self(TombstoneAction::Tombstone, None)),
-            (_, Some(column)) => Ok(Self(TombstoneAction::Tombstone, Some(column.to_owned()))),
+            (_, Some(("soft", column))) => Ok(Self(TombstoneAction::Tombstone, Some(column.to_owned()))),
+            (_, Some(("row", column))) => Ok(Self(TombstoneAction::None, Some(column.to_owned()))),
             _ => Err(format!(
-                "unknown delete {word:?}; expected one of: \"none\", \"tombstone\", \"soft:<column>\""
+                "unknown delete {word:?}; expected one of: \"none\", \"tombstone\", \"soft:<column>\", \
+                 \"row:<column>\""
             )),
         }
     }
@@ -131,6 +134,7 @@ pub(super) struct RawSection {
     delimiter: Option<String>,
     header: Option<CsvHeaderPolicy>,
     null: Option<String>,
+    null_in_text: Option<bool>,
     flatten: Option<String>,
     rows: Option<FieldPath>,
     null_rows: Option<NullRowsAction>,
@@ -173,10 +177,14 @@ impl RawSection {
             Some(ValueFormat::Text | ValueFormat::Csv) if self.rows.is_some() || self.flatten.is_some() => {
                 "text and CSV have no nested objects; remove rows and flatten"
             }
+            _ if self.null_in_text == Some(false) && self.null.is_none() => {
+                "null_in_text has no effect without the option null; remove it"
+            }
             Some(ValueFormat::Csv) => {
                 let fields = self.fields.clone().unwrap_or_default();
                 let mut csv = CsvFormat::new(fields, self.delimiter.as_deref())?;
                 (csv.header, csv.null) = (self.header.unwrap_or_default(), self.null.clone());
+                csv.null_in_text = self.null_in_text.unwrap_or(true);
                 csv.optional = csv.fields.iter().filter(|field| self.is_optional(field)).cloned().collect();
                 return Ok(Some(TextFormat::Csv(csv)));
             }
@@ -340,7 +348,7 @@ impl TryFrom<RawSection> for TableMappingSection {
     }
 }
 
-/// Returns what a tombstone does, and the column of a soft delete.
+/// Returns what a tombstone deletes, and the column that marks its row.
 fn tombstone_action(
     delete: Option<Located<DeleteOption>>,
     is_debezium: bool,

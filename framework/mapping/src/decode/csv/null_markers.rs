@@ -1,17 +1,15 @@
 //! Finds the text with which a sample of CSV marks its missing values, such as `NA`.
 //!
-//! Invariant: a marker is not proposed if it could be a value of a sampled text field, as `NA` is in a list of
-//! countries. A note quotes no text from a record other than the well-known markers.
+//! Invariant: apart from `\N`, a proposed marker does not cover text columns, because it could be a value
+//! there, as `NA` is in a list of countries. A note quotes no text from a record other than the well-known
+//! markers.
 
 use oncesink_engine::Record;
 
-use super::CsvFormat;
 use super::sample::{SampledLine, is_boolean, json_number};
+use super::{CsvFormat, ESCAPED_NULL};
 use crate::decode::json;
 use crate::value::{self, ColumnReadOptions};
-
-/// The marker in the exports of MySQL and Postgres, which has no other meaning.
-const ESCAPED_NULL: &str = "\\N";
 
 pub(super) const MARKERS: [&str; 14] = [
     ESCAPED_NULL,
@@ -47,14 +45,9 @@ impl FieldValues<'_> {
         !self.others.is_empty() && (all(is_number) || all(is_boolean) || all(begins_with_date))
     }
 
-    /// Returns whether a word without quotes could be an ordinary value of this field.
-    fn may_have_bare_words(&self) -> bool {
-        self.others.is_empty() || (!self.has_type() && self.quoted < self.others.len())
-    }
-
     /// Returns whether the field becomes text although at least half of its values are numbers.
     fn has_numbers_as_text(&self) -> bool {
-        let numbers = self.others.iter().filter(|text| is_number(text.trim())).count();
+        let numbers = self.others.iter().filter(|text| is_number(text)).count();
         let is_text = self.quoted > 0 || !self.others.iter().all(|text| is_number(text));
         is_text && 2 * numbers >= self.others.len()
     }
@@ -69,12 +62,7 @@ impl CsvFormat {
             |marker: &'static str| fields.iter().filter(move |field| field.markers.contains(&marker));
 
         let means_null = |marker: &&'static str| {
-            let has_evidence = fields_with(marker).any(|field| *marker == ESCAPED_NULL || field.has_type());
-            let says_null = *marker == ESCAPED_NULL || marker.to_lowercase().contains("null");
-            let is_in_header = self.fields.iter().any(|name| name.eq_ignore_ascii_case(marker));
-            has_evidence
-                && !is_in_header
-                && (says_null || !fields_with(marker).any(FieldValues::may_have_bare_words))
+            fields_with(marker).any(|field| *marker == ESCAPED_NULL || field.has_type())
         };
         MARKERS.into_iter().filter(means_null).max_by_key(|marker| fields_with(marker).count())
     }
@@ -90,13 +78,20 @@ impl CsvFormat {
         };
 
         let mut notes = Vec::from_iter(self.null.iter().map(|marker| {
-            format!(
-                "{marker} seems to mark missing values, so it becomes NULL in every column unless it is quoted. \
-                 If it can be a real value, remove the option null and use text columns"
-            )
+            if self.null_in_text {
+                format!(
+                    "{marker} seems to mark missing values, so it becomes NULL in every column unless it is \
+                     quoted. If it can be a real value, remove the option null and use text columns"
+                )
+            } else {
+                format!(
+                    "{marker} seems to mark missing values, so it becomes NULL in the columns that are not \
+                     text. If it is never a real text either, remove the option null_in_text"
+                )
+            }
         }));
 
-        for marker in MARKERS {
+        for marker in MARKERS.into_iter().filter(|marker| self.null.as_deref() != Some(*marker)) {
             let Some(names) = names(&|field| field.markers.contains(&marker)) else { continue };
             let advice = match self.null {
                 Some(_) => "The option null can name only one marker".to_owned(),
@@ -107,7 +102,10 @@ impl CsvFormat {
             notes.push(format!("these fields contain {marker}, and are stored as text: {names}. {advice}"));
         }
 
-        notes.extend(names(&|field| field.markers.is_empty() && field.has_numbers_as_text()).map(|names| {
+        let has_other_marker = |field: &FieldValues<'_>| {
+            field.markers.iter().any(|marker| self.null.as_deref() != Some(*marker))
+        };
+        notes.extend(names(&|field| !has_other_marker(field) && field.has_numbers_as_text()).map(|names| {
             format!(
                 "these fields are stored as text, because not all of their values are plain numbers without \
                  quotes: {names}. To sort them as numbers, use numeric columns, and set null to any text that \

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashSet};
 use oncesink_engine::Record;
 
 use super::null_markers::MARKERS;
-use super::{CsvFormat, CsvHeaderPolicy, CsvLine, LINE_ENDS};
+use super::{BLANKS, CsvFormat, CsvHeaderPolicy, CsvLine, ESCAPED_NULL, LINE_ENDS};
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
@@ -20,11 +20,15 @@ const DELIMITERS: [char; 4] = [',', '|', ';', '\t'];
 pub(super) struct SampledValue<'t> {
     text: Option<Cow<'t, str>>,
     pub(super) is_quoted: bool,
+    /// Whether blanks around the text are padding.
+    has_padding: bool,
 }
 
 impl SampledValue<'_> {
+    /// Returns the text without its padding, unless nothing is left.
     pub(super) fn non_empty(&self) -> Option<&str> {
-        self.text.as_deref().filter(|text| !text.is_empty())
+        let text = self.text.as_deref()?;
+        Some(if self.has_padding { text.trim_matches(BLANKS) } else { text }).filter(|text| !text.is_empty())
     }
 
     /// Returns whether this is a number such as `14,20` or `1.200,50`. A quoted `"1,200"` is how a file with
@@ -55,16 +59,17 @@ impl CsvFormat {
     /// The fields get the given `names`, or those of a header, or numbered names. A header is skipped unless
     /// the names are numbered.
     pub(crate) fn detect(records: &[Record<'_>], names: &[String]) -> Option<Self> {
-        let is_blank = |value: &[u8]| value.iter().all(|byte| LINE_ENDS.contains(&char::from(*byte)));
-        let records =
-            &Vec::from_iter(records.iter().filter(|record| !record.value().is_some_and(is_blank)).copied());
-
         let candidates = DELIMITERS.into_iter().filter_map(|delimiter| {
             let format = Self::with_delimiter(delimiter);
             let width = format.usual_width(records)?;
             (width > 1 && (names.is_empty() || names.len() == width)).then_some((format, width))
         });
-        let (mut format, width) = candidates.max_by_key(|(_, width)| *width)?;
+        let mut candidates = Vec::from_iter(candidates);
+        if candidates.iter().any(|(format, _)| format.takes_tabs_for_padding(records)) {
+            candidates.retain(|(format, _)| format.delimiter != '\t');
+        }
+
+        let (mut format, width) = candidates.into_iter().max_by_key(|(_, width)| *width)?;
         format.fields = (1..=width).map(|nth| format!("column_{nth}")).collect();
         if !names.is_empty() {
             format.fields = names.to_vec();
@@ -79,15 +84,31 @@ impl CsvFormat {
             format.unlisted_header = (format.is_header(&header) == Ok(false)).then_some(header);
         }
 
-        format.null = format.find_null_marker(records).map(str::to_owned);
+        // A word such as `NA` can be a real text, whatever the sample has.
+        let marker = format.find_null_marker(records);
+        format.null_in_text = marker.is_none_or(|marker| marker == ESCAPED_NULL);
+        format.null = marker.map(str::to_owned);
         Some(format)
+    }
+
+    /// Returns whether every tab stands beside another delimiter, as in `1,<tab>5`, or at the edge of its
+    /// line.
+    fn takes_tabs_for_padding(&self, records: &[Record<'_>]) -> bool {
+        let mut values = records.iter().filter_map(|record| self.sampled_lines(record)).flatten().flatten();
+        self.delimiter != '\t'
+            && !values.any(|value| value.non_empty().is_some_and(|text| text.contains('\t')))
+    }
+
+    /// Returns whether a record has a value, and that value has more than blank lines.
+    fn has_data(&self, record: &Record<'_>) -> bool {
+        record.value().is_some() && self.sampled_lines(record).is_none_or(|lines| !lines.is_empty())
     }
 
     /// Names the fields after a header. A field whose name is empty keeps its number.
     fn take_names(&mut self, header: &CsvLine<'_>) {
         for (field, name) in self.fields.iter_mut().zip(header) {
-            if let Some(name) = name.as_deref().filter(|name| !name.is_empty()) {
-                name.trim().clone_into(field);
+            if let Some(name) = name.as_deref().map(str::trim).filter(|name| !name.is_empty()) {
+                name.clone_into(field);
             }
         }
     }
@@ -110,7 +131,7 @@ impl CsvFormat {
             }
         }
         let (width, count) = counts.into_iter().max_by_key(|(_, count)| *count)?;
-        (10 * count >= 9 * records.iter().filter_map(Record::value).count()).then_some(width)
+        (10 * count >= 9 * records.iter().filter(|record| self.has_data(record)).count()).then_some(width)
     }
 
     /// Returns a header. Skipping a line of data would lose it, so a header must begin its partition, and
@@ -123,7 +144,8 @@ impl CsvFormat {
             text.starts_with(|first: char| first.is_alphabetic() || first == '_') && !MARKERS.contains(&text)
         };
         let mut partitions = HashSet::new();
-        records.iter().filter(|record| partitions.insert(record.partition())).find_map(|record| {
+        let is_first = |record: &&Record<'_>| self.has_data(record) && partitions.insert(record.partition());
+        records.iter().filter(is_first).find_map(|record| {
             let first = self.sampled_lines(record)?.into_iter().next()?;
             let names = first.iter().filter_map(SampledValue::non_empty).map(str::trim);
             let words: HashSet<&str> = names.filter(|name| is_word(name)).collect();
@@ -151,16 +173,18 @@ impl CsvFormat {
     /// Splits a record's value into lines of any length. Returns `None` if it is not CSV.
     fn sampled_lines<'t>(&self, record: &Record<'t>) -> Option<Vec<SampledLine<'t>>> {
         let text = str::from_utf8(record.value()?).ok().filter(|text| !text.contains('\0'))?;
-        let mut rest = text.trim_start_matches('\u{feff}').trim_start_matches(LINE_ENDS);
+        let mut rest =
+            self.skip_blank_lines(text.trim_start_matches('\u{feff}').trim_start_matches(LINE_ENDS));
         let mut lines = Vec::new();
         let mut line = Vec::new();
         while !(rest.is_empty() && line.is_empty()) {
             let is_quoted = rest.starts_with('"');
-            line.push(SampledValue { text: self.value(&mut rest).ok()?, is_quoted });
+            let text = self.value(&mut rest).ok()?;
+            line.push(SampledValue { text, is_quoted, has_padding: self.has_padding() });
             if let Some(after) = rest.strip_prefix(self.delimiter) {
                 rest = after;
             } else if rest.is_empty() || rest.starts_with(LINE_ENDS) {
-                rest = rest.trim_start_matches(LINE_ENDS);
+                rest = self.skip_blank_lines(rest.trim_start_matches(LINE_ENDS));
                 lines.push(std::mem::take(&mut line));
             } else {
                 return None;
@@ -197,20 +221,24 @@ impl CsvFormat {
         for (nth, name) in self.fields.iter().enumerate() {
             // Beside `14,20`, the value `1.200` is twelve hundred. The version `1.10` is not `1.1`.
             let is_point_text = has_decimal_commas || is_identifier(name);
-            kinds.insert(name.as_str(), kind_of(&lines, nth, is_point_text));
+            kinds.insert(name.as_str(), kind_of(&lines, nth, self.null.as_deref(), is_point_text));
         }
 
         for row in rows.iter_mut().filter(|row| row.schema.is_none()) {
             let mut members = Vec::new();
             for (name, raw) in json::fields(row.raw).unwrap_or_default() {
-                let text = value::text(raw).unwrap_or_default();
+                let written = value::text(raw).unwrap_or_default();
+                let text = if self.has_padding() { self.unpadded(&written) } else { &*written };
+                let is_null =
+                    text.is_empty() || self.is_typed_null(&written) || self.is_padded_null(&written);
                 let typed = match kinds.get(&*name) {
                     // A field without any value gets a text column, which accepts whatever comes later.
                     Some(FieldKind::Empty) => "\"\"".to_owned(),
-                    _ if text.is_empty() => "null".to_owned(),
-                    Some(FieldKind::Number) => json_number(&text).unwrap_or_else(|| raw.to_owned()),
-                    Some(FieldKind::Boolean) if is_boolean(&text) => text.to_ascii_lowercase(),
-                    _ => raw.to_owned(),
+                    _ if is_null => "null".to_owned(),
+                    Some(FieldKind::Number) => json_number(text).unwrap_or_else(|| raw.to_owned()),
+                    Some(FieldKind::Boolean) if is_boolean(text) => text.to_ascii_lowercase(),
+                    // This may be a time. If it is a text, its blanks do not change the type of its column.
+                    _ => json::string(text),
                 };
                 members.push(format!("{}:{typed}", json::string(&name)));
             }
@@ -219,9 +247,12 @@ impl CsvFormat {
     }
 }
 
-/// With `is_point_text`, a value that has a point is no number.
-fn kind_of(lines: &[SampledLine<'_>], nth: usize, is_point_text: bool) -> FieldKind {
-    let values = || lines.iter().filter_map(|line| line.get(nth)).filter(|value| value.non_empty().is_some());
+/// `null` is the marker for a missing value. With `is_point_text`, a value that has a point is no number.
+fn kind_of(lines: &[SampledLine<'_>], nth: usize, null: Option<&str>, is_point_text: bool) -> FieldKind {
+    let is_present = |value: &&SampledValue<'_>| {
+        value.non_empty().is_some_and(|text| value.is_quoted || null != Some(text))
+    };
+    let values = || lines.iter().filter_map(|line| line.get(nth)).filter(is_present);
     let texts = || values().filter_map(SampledValue::non_empty);
     if values().next().is_none() {
         FieldKind::Empty

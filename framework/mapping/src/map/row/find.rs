@@ -6,16 +6,13 @@ use super::{CachedLookup, RowBuilder};
 use crate::convert::ConversionContext;
 use crate::convert::options::ValueConversion;
 use crate::convert::timestamp_converter::TIMESTAMP;
-use crate::decode::arena::RecordArena;
-use crate::decode::csv::CsvFormat;
 use crate::decode::debezium::invalid_delete_mark;
 use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::object::FieldValue;
-use crate::decode::text::TextFormat;
 use crate::dialect::capability::Class;
-use crate::map::mapping::Mapping;
+use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
 use crate::table::column::{AcceptedValueKind, Table};
@@ -37,11 +34,8 @@ impl<'b> RowBuilder<'b> {
         let field = self.fields.values[slot].as_ref()?;
         let converter = &mapping.converters[column];
 
-        if mapping.section.text.is_some() && self.schema.is_none() {
-            let cell = converter.convert_csv(field.value, self.arena);
-            let is_null = is_padded_null_marker(mapping, column, field.value, self.arena)
-                && converter.encode(&*mapping.table, column, &cell, self.arena, &mut Vec::new()).is_err();
-            return Some(if is_null { Value::Null } else { cell });
+        if let Some(csv) = self.csv_format(mapping) {
+            return Some(self.csv_cell(mapping, csv, column, field.value));
         }
         // Debezium sends the field `__deleted` as a string.
         if mapping.delete_marker_slot == Some(slot) && converter.class == Class::Boolean {
@@ -318,11 +312,12 @@ impl<'b> RowBuilder<'b> {
         Ok(Some(Value::Text(self.arena.keep(&texts.join(separator)))))
     }
 
-    /// Returns whether a soft delete marks the row of this step.
+    /// Returns whether the column of the option `delete` marks the row of this step.
     fn is_deleted<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Result<bool, RecordError> {
         let events = step.mapping.section.events;
         let mark = step.mapping.delete_marker_slot.and_then(|slot| self.fields.values[slot]);
         match mark.map(|field| self.arena.json(field.value)) {
+            _ if step.mapping.tombstones == TombstonePolicy::Write => Ok(step.input.value.is_none()),
             _ if step.action == RowAction::Delete => Ok(true),
             _ if step.input.value.is_some_and(|value| events.writes_deleted_row(value)) => Ok(true),
             Some("true" | "\"true\"") => Ok(true),
@@ -407,20 +402,4 @@ impl<'b> RowBuilder<'b> {
         self.is_partial = true;
         self.unchanged_columns.push(column);
     }
-}
-
-/// Returns whether a CSV value is the marker of the option `null` between spaces that its column ignores, as
-/// in the line `1, NA`. If the column accepts that marker as a value, it must still be stored as one.
-#[inline]
-fn is_padded_null_marker<'b, T: Table>(
-    mapping: &Mapping<T>,
-    column: usize,
-    value: Value<'b>,
-    arena: &'b RecordArena,
-) -> bool {
-    let Some(TextFormat::Csv(CsvFormat { null: Some(marker), .. })) = &mapping.section.text else {
-        return false;
-    };
-    let text = mapping.converters[column].unpadded_text(value, arena);
-    text.is_some_and(|text| text == *marker)
 }

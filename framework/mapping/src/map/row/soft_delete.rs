@@ -42,10 +42,9 @@ impl<'b> RowBuilder<'b> {
             return false;
         }
 
-        let converter = &mapping.converters[column];
-        let own = match mapping.section.text.is_some() && self.schema.is_none() {
-            true => converter.convert_csv(field.value, self.arena),
-            false => converter.convert(field, self.conversion_context(step)),
+        let own = match self.csv_format(mapping) {
+            Some(csv) => self.csv_cell(mapping, csv, column, field.value),
+            None => mapping.converters[column].convert(field, self.conversion_context(step)),
         };
         !own.is_null()
             && match (self.encode_to_vec(step, column, &own), self.encoded(step, column)) {

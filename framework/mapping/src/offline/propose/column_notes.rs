@@ -4,7 +4,7 @@ use super::names::{toml_key, toml_string};
 use super::strings::StringContent;
 use super::{ProposalBuilder, ProposedColumn};
 use crate::dialect::epoch_columns::EpochColumn;
-use crate::dialect::types::{ColumnType, KEY_LENGTH};
+use crate::dialect::types::ColumnType;
 
 const CHANGING_A_TYPE: &str = "to change the type of a column, edit the CREATE TABLE statement. If the table exists \
     and is still empty, drop the column and add it again";
@@ -37,27 +37,6 @@ impl<T> ProposalBuilder<'_, '_, T> {
         if self.notes.len() > earlier_notes {
             self.notes.push(CHANGING_A_TYPE.to_owned());
         }
-    }
-
-    /// Says how tombstones can delete rows. They have only a key, so its column must become the primary key.
-    pub(super) fn add_tombstone_note(&mut self) {
-        let dialect = self.table_factory.dialect;
-        let key = self.columns.iter().find(|column| column.from.as_deref() == Some("key"));
-        let definition = key.map(|column| {
-            let of = if column.can_be_key() { column.of } else { ColumnType::Text };
-            format!(
-                " ({} {} PRIMARY KEY)",
-                dialect.identifier(&column.name),
-                of.name_in_key(dialect, KEY_LENGTH)
-            )
-        });
-
-        self.notes.push(format!(
-            "some records are tombstones (they have no value), and are skipped. If records should \
-             overwrite and delete the rows of their keys, give the table a primary key that is filled from the \
-             record's key{}, and set mode = \"upsert\" and delete = \"tombstone\". Do this before the first run",
-            definition.unwrap_or_default()
-        ));
     }
 
     fn add_double_notes(&mut self) {

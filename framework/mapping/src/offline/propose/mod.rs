@@ -8,8 +8,10 @@ mod csv_header;
 mod hints;
 mod names;
 mod nested;
+mod record_keys;
 mod sample;
 mod strings;
+mod tombstones;
 mod types;
 
 use oncesink_engine::Record;
@@ -24,12 +26,11 @@ use self::types::ProposedType;
 use crate::config::naming::FieldNaming;
 use crate::config::template::TableName;
 use crate::convert::ValueProducerKind;
+use crate::ddl::needed::ExistingPrimaryKey;
 use crate::ddl::sql::{NewColumn, TableLayout};
 use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
 use crate::decode::csv::{CsvFormat, CsvHeaderPolicy};
-use crate::decode::document::DocumentDecoder;
-use crate::decode::key::RecordKey;
 use crate::dialect::types::ColumnType;
 use crate::replica::source;
 use crate::table::column::{AcceptedValueKind, Column, Table};
@@ -56,11 +57,17 @@ pub struct ProposalRequest<'w> {
     pub csv_fields: &'w [String],
     /// The columns of the table, if it exists. The mapping then names no other column.
     pub existing_columns: Option<&'w [Column]>,
+    /// The primary key of the table, if it exists and has one.
+    pub existing_primary_key: Option<&'w ExistingPrimaryKey>,
 }
 
 impl ProposalRequest<'_> {
     fn allows(&self, column: &str) -> bool {
-        self.existing_columns.is_none_or(|columns| columns.iter().any(|existing| existing.name == column))
+        self.existing_columns.is_none() || self.existing_column(column).is_some()
+    }
+
+    fn existing_column(&self, name: &str) -> Option<&Column> {
+        self.existing_columns?.iter().find(|column| column.name == name)
     }
 }
 
@@ -113,6 +120,8 @@ struct ProposalBuilder<'d, 'b, T> {
     primary: Vec<String>,
     /// The JSON column for the fields that have no column of their own.
     rest: Option<String>,
+    /// The column that marks the row of a tombstone.
+    tombstone_mark: Option<String>,
     keys: Vec<String>,
     notes: Vec<String>,
 }
@@ -137,11 +146,14 @@ pub(super) fn propose<T: Table>(
             draft.history()
         }),
     };
-    if request.ledger.is_none() {
-        draft.add_key_and_header_notes(records);
+    let is_copy = !draft.primary.is_empty();
+    if request.ledger.is_none() && !is_copy {
+        draft.add_key_column(records);
     }
-    if sample.has_tombstones && !sample.is_debezium {
-        draft.add_tombstone_note();
+    if request.ledger.is_none() && records.iter().any(|record| record.headers().iter().next().is_some()) {
+        draft
+            .notes
+            .push("headers are not written; columns.<column> = \"header.<name>\" keeps one".to_owned());
     }
     let suits_offsets =
         draft.primary.is_empty() && request.allows("kafka_partition") && request.allows("kafka_offset");
@@ -153,12 +165,17 @@ pub(super) fn propose<T: Table>(
     if draft.primary.is_empty() && !sample.is_whole() && sample.has_several_types() {
         draft.add_extra_column("kafka_schema", ColumnType::Text, "schema", false);
     }
-    if let Some(existing) = request.existing_columns {
-        draft.fit_to(existing);
-    }
 
     let stem = request.topic.rsplit('.').next().filter(|_| sample.is_debezium).unwrap_or(request.topic);
     let table = names::table(stem, request.taken, table_factory.dialect);
+
+    // In whole change events, each tombstone follows the event that has the delete.
+    if !(is_copy || (sample.is_debezium && sample.is_whole())) {
+        draft.add_mode_and_delete(&table, records)?;
+    }
+    if let Some(existing) = request.existing_columns {
+        draft.fit_to(existing);
+    }
 
     draft.notes.extend(sample.csv.iter().flat_map(|csv| csv.null_notes(records)));
     match sample.change_tool() {
@@ -174,11 +191,7 @@ pub(super) fn propose<T: Table>(
     let mut names = draft.columns.iter().map(|column| &column.name);
     Ok(TableProposal {
         camel_case: names.find(|name| hints::is_camel_case(name)).cloned(),
-        source_settings: if draft.primary.is_empty() {
-            Vec::new()
-        } else {
-            source::settings(sample.source_database)
-        },
+        source_settings: if is_copy { source::settings(sample.source_database) } else { Vec::new() },
         sql: draft.sql(&table),
         keys: draft.section(&table),
         header_keys: sample.csv.as_ref().and_then(csv_header::skipping_keys),
@@ -204,6 +217,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             columns: Vec::new(),
             primary: Vec::new(),
             rest: None,
+            tombstone_mark: None,
             keys: Vec::new(),
             notes: Vec::new(),
         }
@@ -211,10 +225,6 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
 
     fn plain(&mut self) -> &'static str {
         let top = fields(&self.sample.rows);
-        self.add_option("mode = \"insert\"", "one row per record; \"upsert\" keeps one row per key");
-        if self.sample.has_tombstones {
-            self.add_option("delete = \"none\"", "records without a value are skipped");
-        }
         if let Some(csv) = &self.sample.csv {
             self.add_csv_options(csv);
             self.add_field_columns(top);
@@ -239,6 +249,9 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
         self.keys.push(format!("fields = [{}]\n", names.join(", ")));
         self.keys.push(format!("delimiter = {}\n", toml_string(&csv.delimiter.to_string())));
         self.keys.extend(csv.null.iter().map(|marker| format!("null = {}\n", toml_string(marker))));
+        if !csv.null_in_text {
+            self.add_option("null_in_text = false", "a text column stores that marker as it is");
+        }
         let note = if csv.header == CsvHeaderPolicy::Skip {
             self.keys.push("header = \"skip\"\n".to_owned());
             "a line that consists of the names in fields is taken for a header, and is skipped"
@@ -300,8 +313,6 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             if !self.request.allows("op") {
                 self.notes.push("without the column op, a delete adds the same row as an insert".to_owned());
             }
-        } else if self.sample.has_tombstones {
-            self.notes.push("records without a value are skipped".to_owned());
         }
         "change events, as a history"
     }
@@ -408,53 +419,6 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
         self.rest = Some(rest);
     }
 
-    fn add_key_and_header_notes(&mut self, records: &[Record<'_>]) {
-        let keys: Vec<&Record<'_>> = records.iter().filter(|record| record.key().is_some()).collect();
-        if self.primary.is_empty() && !keys.is_empty() {
-            let arena = RecordArena::default();
-            let mut envelopes = DocumentDecoder::new(true, &arena);
-            let read: Option<Vec<RecordKey<'_>>> = keys
-                .iter()
-                .map(|record| RecordKey::decode(record, &mut envelopes).ok())
-                .map(|key| key.filter(|key| !matches!(key, RecordKey::Text(text) if text.contains('\0'))))
-                .collect();
-            let is_struct = |key: &RecordKey<'_>| {
-                key.members().is_some() && key.at(&[]).is_some_and(|node| node.schema.is_some())
-            };
-            let type_of = |keys: Vec<RecordKey<'_>>| {
-                let values: Vec<_> = keys.iter().filter_map(|key| key.at(&[])).collect();
-                if keys.iter().any(is_struct) {
-                    ColumnType::JsonText
-                } else if values.iter().all(|node| node.schema.is_none()) {
-                    ColumnType::Text
-                } else {
-                    match types::choose(
-                        self.table_factory,
-                        &SampledField { path: Vec::new(), values },
-                        ValueProducerKind::Generic,
-                    ) {
-                        ProposedType { of, is_array: false, .. } => of,
-                        _ => ColumnType::JsonText,
-                    }
-                }
-            };
-            match read.map(type_of) {
-                Some(of) => self.add_extra_column("kafka_key", of, "key", false),
-                None => self.notes.push(
-                    "the record keys are not text, and are not written; columns.<column> = { from = \
-                     \"key\", as = \"big-endian\" } reads a number written by Java's LongSerializer or \
-                     IntegerSerializer"
-                        .to_owned(),
-                ),
-            }
-        }
-
-        if records.iter().any(|record| record.headers().iter().next().is_some()) {
-            self.notes
-                .push("headers are not written; columns.<column> = \"header.<name>\" keeps one".to_owned());
-        }
-    }
-
     /// Adds a column that is filled from a field path outside the row.
     fn add_extra_column(&mut self, name: &str, of: ColumnType, from: &str, optional: bool) {
         let column = ProposedColumn::extra(self.names.reserve_similar(name), of);
@@ -489,7 +453,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
     }
 
     fn add_option(&mut self, line: &str, comment: &str) {
-        self.keys.push(format!("{line:<27} # {comment}\n"));
+        self.keys.push(option_line(line, comment));
     }
 
     fn section(&self, table: &str) -> String {
@@ -506,6 +470,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             (
                 in_key,
                 self.rest.as_ref() == Some(&column.name),
+                self.tombstone_mark.as_ref() == Some(&column.name),
                 column.from.as_ref().map(|_| column.name.clone()),
             )
         });
@@ -525,6 +490,10 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
     }
 }
 
+fn option_line(line: &str, comment: &str) -> String {
+    format!("{line:<27} # {comment}\n")
+}
+
 impl ProposedColumn {
     /// Returns a column that does not correspond to a field of the row.
     fn extra(name: String, of: ColumnType) -> Self {
@@ -542,14 +511,21 @@ impl ProposedColumn {
         }
     }
 
+    fn takes_record_key(&self) -> bool {
+        self.from.as_deref() == Some("key")
+    }
+
     fn can_be_key(&self) -> bool {
         !self.is_array && !matches!(self.of, ColumnType::Json | ColumnType::JsonText)
     }
 
     /// Returns the column's line in the table mapping, or `None` if it needs no options.
     fn line(&self) -> Option<String> {
-        let more =
-            [(self.of == ColumnType::JsonText, "as = \"json-text\""), (self.optional, "optional = true")];
+        let more = [
+            (self.of == ColumnType::JsonText, "as = \"json-text\""),
+            (self.of == ColumnType::Bytes && self.takes_record_key(), "as = \"bytes\""),
+            (self.optional, "optional = true"),
+        ];
         let more =
             more.iter().filter(|(holds, _)| *holds).map(|(_, key)| *key).collect::<Vec<_>>().join(", ");
         let value = match self.from.as_deref().map(toml_string) {

@@ -25,6 +25,8 @@ pub(super) struct RecordSample<'b> {
     pub(super) values: Vec<JsonNode<'b>>,
     /// The rows to write: the values themselves, or the rows inside change events.
     pub(super) rows: Vec<JsonNode<'b>>,
+    /// How many of the rows each record has. This does not hold for change events.
+    pub(super) row_counts: Vec<usize>,
     /// The `before` rows of delete events.
     pub(super) deleted_rows: Vec<JsonNode<'b>>,
     /// The record key of each written or deleted row of a change event, if the key is an object.
@@ -58,29 +60,32 @@ impl<'b> RecordSample<'b> {
         let text =
             TextDecoder { format: &format, is_binary: false, skips_by_value: false, optional_values: 0 };
         let mut decoder = DocumentDecoder::new(false, arena);
-        let mut rows = Vec::new();
-        for value in records.iter().filter_map(|record| text.decode_value(record, &mut decoder)?.ok()) {
-            let node = value.node();
-            rows.extend(if value.starts_with(b'[') {
-                node.elements().unwrap_or_default()
-            } else {
-                vec![node]
-            });
+        let (mut rows, mut row_counts) = (Vec::new(), Vec::new());
+        for record in records {
+            let mut lines = match text.decode_value(record, &mut decoder) {
+                Some(Ok(value)) if value.starts_with(b'[') => value.node().elements().unwrap_or_default(),
+                Some(Ok(value)) => vec![value.node()],
+                _ => Vec::new(),
+            };
+            lines.retain(|row| !csv.is_unlisted_header(row));
+            row_counts.push(lines.len());
+            rows.extend(lines);
         }
-        rows.retain(|row| !csv.is_unlisted_header(row));
         if rows.is_empty() {
             return Err("its CSV has no line with data".to_owned());
         }
         csv.add_types(&mut rows, records, suggests_identifier, arena);
         let has_tombstones = records.iter().any(|record| record.value().is_none());
-        Ok(Self { rows, csv: Some(csv), has_tombstones, ..Self::default() })
+        Ok(Self { rows, row_counts, csv: Some(csv), has_tombstones, ..Self::default() })
     }
 
     fn read_documents(records: &[Record<'b>], arena: &'b RecordArena) -> Result<Self, String> {
         let (mut sample, mut envelopes) = (Self::default(), DocumentDecoder::new(true, arena));
         let (mut read, mut refusal) = (Vec::new(), None);
         for record in records {
-            match sample.objects(record, &mut envelopes) {
+            let objects = sample.objects(record, &mut envelopes);
+            sample.row_counts.push(objects.as_ref().map_or(0, Vec::len));
+            match objects {
                 Ok(objects) => read.push((
                     objects,
                     record.key().and_then(|_| RecordKey::decode(record, &mut envelopes).ok()),
