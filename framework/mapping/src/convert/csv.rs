@@ -26,9 +26,6 @@ impl ColumnConverter {
             (Ok(text), Some(ValueInterpretation::Epoch(_))) if text.is_empty() => text,
             _ => return convert(value),
         };
-        if self.drops_leading_zeros(&text) {
-            self.leading_zeros.note();
-        }
 
         let as_json = || convert(json::parse_value(arena.keep(text.trim_ascii())));
         let has_no_empty_value = || {

@@ -47,7 +47,6 @@ impl ColumnConverter {
             keeps_plain_values: _,
             takes_typed: _,
             takes_any: _,
-            leading_zeros: _,
         } = self;
 
         ActiveOptions {

@@ -16,7 +16,6 @@ mod document;
 mod effects;
 mod handover;
 pub(crate) mod jdbc;
-pub(crate) mod leading_zeros;
 pub(crate) mod narrowing;
 pub(crate) mod options;
 mod parsed;
@@ -82,7 +81,6 @@ pub(crate) struct ColumnConverter {
     pub(crate) takes_typed: bool,
     /// Whether the target stores any bytes, so that binary data and documents fit as well as text.
     pub(crate) takes_any: bool,
-    pub(crate) leading_zeros: leading_zeros::LeadingZeros,
 }
 
 /// What kind of program wrote a value.
@@ -186,7 +184,6 @@ impl ColumnConverter {
             keeps_plain_values: true,
             takes_typed: false,
             takes_any: false,
-            leading_zeros: leading_zeros::LeadingZeros::default(),
         }
     }
 

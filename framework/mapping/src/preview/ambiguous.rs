@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use oncesink_engine::{Diagnostic, Shown};
 
 use crate::convert::options::EpochUnitOption;
-use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, is_hex, leading_zeros};
+use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, is_hex};
 use crate::decode::arena::RecordArena;
 use crate::decode::debezium::{SourceDatabase, is_unavailable};
 use crate::decode::document::JsonNode;
@@ -43,8 +43,6 @@ pub(crate) struct MisreadDetector {
     suspicions: BTreeMap<usize, Vec<Option<AlternativeReading>>>,
     /// The columns in which `convert_like` differs from the JDBC sink, each with the difference.
     differences: BTreeSet<(usize, &'static str)>,
-    /// The numeric columns that drop the leading zeros of a CSV value.
-    leading_zeros: BTreeSet<usize>,
 }
 
 /// Returns the columns of a table mapping whose sampled values can cause a warning.
@@ -85,9 +83,6 @@ pub(crate) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<Diagnostic>
 impl MisreadDetector {
     /// Adds the values of one row.
     pub(crate) fn note<'b, T: Table>(&mut self, step: &RowStep<'_, 'b, T>, arena: &'b RecordArena) {
-        if step.action == RowAction::Write && step.mapping.section.text.is_some() {
-            self.note_leading_zeros(step, arena);
-        }
         if step.action != RowAction::Write || columns(step.mapping).next().is_none() {
             return;
         }
@@ -123,32 +118,16 @@ impl MisreadDetector {
         }
     }
 
-    fn note_leading_zeros<'b, T: Table>(&mut self, step: &RowStep<'_, 'b, T>, arena: &'b RecordArena) {
-        let slots = slots(step, arena).unwrap_or_default();
-        for (column, converter) in step.mapping.converters.iter().enumerate() {
-            let mut sources = step.mapping.sources[column].iter().flat_map(ColumnSource::each);
-            let node = sources.find_map(|source| find(step, &slots, column, source));
-            if node.is_some_and(|node| converter.drops_leading_zeros(node.raw.trim_matches('"'))) {
-                self.leading_zeros.insert(column);
-            }
-        }
-    }
-
     /// Returns a warning for each column that is probably misread.
     pub(crate) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<Diagnostic> {
         let difference = |(column, text): &(usize, &str)| {
             let finding = format!("new rows can differ from those of Kafka Connect: {text}");
             mapping.column_warning("differs_from_connect", *column, &finding)
         };
-        let lost_zeros = self.leading_zeros.iter().map(|column| {
-            let text =
-                leading_zeros::warning(&mapping.table.display(), &mapping.table.columns()[*column].name);
-            Diagnostic::warning("leading_zeros", text)
-        });
         let differences = self.differences.iter().map(difference);
         let misread =
             self.suspicions.iter().filter_map(|(column, values)| misread_warning(mapping, *column, values));
-        misread.chain(differences).chain(lost_zeros).collect()
+        misread.chain(differences).collect()
     }
 }
 

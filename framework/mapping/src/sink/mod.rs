@@ -14,7 +14,6 @@ mod duplicates;
 mod guards;
 mod inferred_deletes;
 mod keys;
-mod leading_zeros;
 mod locks;
 mod lookup;
 mod missing_rows;
@@ -178,7 +177,6 @@ impl<D: Database, C> TableSink<D, C> {
             }
         }
 
-        leading_zeros::warn(&self.mappings, batch);
         if written.is_ok() {
             self.mappings.warn_about_repeated_snapshots(batch);
         }

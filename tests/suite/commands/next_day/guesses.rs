@@ -15,8 +15,6 @@ on_all!(
     a_null_marker_does_not_make_numbers_text,
     #[slow_on(postgres, mysql)]
     a_csv_field_is_added_without_a_stop,
-    #[slow_on(postgres, mysql)]
-    lost_leading_zeros_are_reported,
     the_notes_about_strings_lead_to_times_and_numbers,
 );
 
@@ -128,20 +126,6 @@ async fn a_csv_field_is_added_without_a_stop<H: TestDatabase>() {
 
     pipeline.folder.assert_output(&format!("oncesink check && {RUN} && oncesink verify"), 0, "").await;
     assert_eq!(pipeline.rows_where("(id < 3 AND coupon IS NULL) OR (id = 3 AND coupon = 'X')").await, 3);
-}
-
-async fn lost_leading_zeros_are_reported<H: TestDatabase>() {
-    const WARNING: &str = "is numeric, so some CSV values lose their leading zeros";
-    let pipeline = GeneratedPipeline::<H>::created(1, &["zip,phone,month,total", "10001,555,12,0.5"]).await;
-    pipeline.add_option("columns.month = { as = \"number\" }");
-    pipeline.produce(&["02134,+49555,01,0", "02135,1,,0.25"]).await;
-
-    for command in ["oncesink check", RUN] {
-        let output = pipeline.folder.assert_output(command, 0, &format!(".zip {WARNING}")).await;
-        assert!(output.contains(&format!(".phone {WARNING}")), "{output}");
-        assert_eq!(output.matches(WARNING).count(), 2, "{output}");
-    }
-    assert_eq!(pipeline.rows_where("zip = 2134 AND month = 1").await, 1);
 }
 
 async fn the_notes_about_strings_lead_to_times_and_numbers<H: TestDatabase>() {
