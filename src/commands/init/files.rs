@@ -58,10 +58,11 @@ impl ExistingInitFiles {
     }
 
     /// Refuses a configuration that this run would not write, because its tables may belong in another
-    /// database. Lines of comments are ignored, since their notes change with the sample.
+    /// database. Comments and the lists of guessed columns are ignored, since they change with the sample.
     pub(super) fn must_match(&self, path: &Path, config: &str) -> Result<(), CliError> {
         let options = |text: &str| {
-            let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+            let is_ignored = |line: &str| line.starts_with('#') || line.starts_with("guessed_");
+            let lines = text.lines().filter(|line| !line.is_empty() && !is_ignored(line));
             Vec::from_iter(lines.map(str::to_owned))
         };
         if options(&self.config) == options(config) {

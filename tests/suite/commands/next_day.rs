@@ -3,6 +3,7 @@
 mod csv;
 mod envelopes;
 mod guesses;
+mod marks;
 mod tombstones;
 
 use oncesink_test_support::Servers;

@@ -61,6 +61,10 @@ pub struct TableMappingSection {
     pub(crate) removes_null_characters: bool,
     /// Whether numbers are rounded to fit their columns.
     pub(crate) rounds: bool,
+    /// The columns that `init` has made numeric because of their sampled values. They need not exist.
+    pub(crate) guessed_numbers: Vec<String>,
+    /// The columns for which `init` has sampled only times without an offset. They need not exist.
+    pub(crate) guessed_local_times: Vec<String>,
     /// Whether a nullable column without a default becomes NULL if a record omits its field.
     pub(crate) optional: bool,
     /// The columns of the table that other mappings of the sink name, each with the option `names` there. It is
@@ -253,7 +257,8 @@ impl TableMappingSection {
             _ => None,
         };
         let located = self.soft.iter_mut().chain(&mut self.newer).map(|name| &mut name.value);
-        for name in self.config.key.iter_mut().chain(located).chain(rest) {
+        let guessed = self.guessed_numbers.iter_mut().chain(&mut self.guessed_local_times);
+        for name in self.config.key.iter_mut().chain(located).chain(rest).chain(guessed) {
             *name = rename(name);
         }
         for (name, keys) in std::mem::take(&mut self.columns) {
@@ -335,6 +340,9 @@ impl TryFrom<TableMappingSection> for TableConfig {
 
         if section.rounds || section.removes_null_characters || section.convert_like.is_some() {
             return Err("this connector does not support null_characters, round or convert_like");
+        }
+        if !(section.guessed_numbers.is_empty() && section.guessed_local_times.is_empty()) {
+            return Err("this connector does not support guessed_numbers or guessed_local_times");
         }
         if section.merges_into_rows() {
             return Err("this connector does not support unknown_fields = \"merge:...\"");

@@ -14,6 +14,7 @@ mod debezium;
 pub(crate) mod declared_unit;
 mod document;
 mod effects;
+pub(crate) mod guesses;
 mod handover;
 pub(crate) mod jdbc;
 pub(crate) mod narrowing;

@@ -290,7 +290,7 @@ impl<T: Table> PlannedTables<T> {
         };
 
         let factory = self.factory;
-        let by_value = |values: &[JsonNode<'_>], is_debezium| factory.type_of(values, is_debezium);
+        let by_value = |values: &[JsonNode<'_>], is_debezium| factory.type_of(values, is_debezium, false);
         let mut evidence =
             ColumnTypeEvidence { rows: unknown.rows, by_value: Some(&by_value), ..column_inputs(mapping) };
         // A schema also lists the fields that have their place.

@@ -77,7 +77,8 @@ impl<T: Table> TableFactory<T> {
         records: &[Record<'_>],
     ) -> Result<Option<SampledLayout>, String> {
         let arena = RecordArena::default();
-        let by_value = |values: &[JsonNode<'_>], is_debezium| self.type_of(values, is_debezium);
+        let by_value = |values: &[JsonNode<'_>], is_debezium| self.type_of(values, is_debezium, false);
+        let by_marked_value = |values: &[JsonNode<'_>], is_debezium| self.type_of(values, is_debezium, true);
         let (mut router, mut inputs, mut bad) =
             (RecordRouter::new(topic, &arena), column_inputs(mapping), None);
         inputs.by_value = Some(&by_value);
@@ -110,6 +111,16 @@ impl<T: Table> TableFactory<T> {
             inputs.values.clone_from(&inputs.rows);
         }
         let lacks_schema = inputs.rows.iter().any(|row| row.schema.is_none());
-        Ok(Some(SampledLayout { layout: inputs.table()?, lacks_schema }))
+        let mut layout = inputs.table()?;
+
+        // The columns in `guessed_numbers` get the types that `init` gives them.
+        let section = &mapping.section;
+        inputs.by_value = Some(&by_marked_value);
+        for (column, marked) in layout.columns.iter_mut().zip(inputs.table()?.columns) {
+            if section.guessed_numbers.iter().any(|name| section.naming.matches(name, &column.name)) {
+                *column = marked;
+            }
+        }
+        Ok(Some(SampledLayout { layout, lacks_schema }))
     }
 }

@@ -80,6 +80,8 @@ pub struct Mapping<T> {
     pub(crate) unclearable: Vec<usize>,
     /// The columns that get NULL for a certain placeholder, each with whether `""` is one.
     pub(crate) placeholder_columns: Vec<(usize, bool)>,
+    /// The columns whose guessed types must not change a value.
+    pub(super) guessed_columns: Vec<usize>,
     /// The 64-bit float columns that must not change a whole number.
     pub(super) doubles: Vec<usize>,
     /// The key and version columns that could store a value less exactly than the record has it.
@@ -196,6 +198,7 @@ impl<T: Table> Mapping<T> {
 
         mapping.choose_cut_columns()?;
         mapping.apply_value_options()?;
+        mapping.choose_guessed_columns();
         mapping.choose_checked_numbers();
         mapping.takes_delete_key_from_before = mapping.tombstones == TombstonePolicy::Delete
             && mapping
@@ -270,6 +273,7 @@ impl<T: Table> Mapping<T> {
             null_groups: Vec::new(),
             placeholder_columns: Vec::new(),
             unclearable: Vec::new(),
+            guessed_columns: Vec::new(),
             doubles: Vec::new(),
             exact_columns: Vec::new(),
             keys_with_times: Vec::new(),

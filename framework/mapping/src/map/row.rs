@@ -20,6 +20,7 @@ mod complete;
 mod csv;
 mod encode;
 mod find;
+mod guesses;
 mod labels;
 mod narrowing;
 pub(crate) mod nulls;
@@ -178,6 +179,7 @@ impl<'b> RowBuilder<'b> {
         if mapping.section.removes_null_characters {
             self.remove_null_characters(mapping);
         }
+        self.note_contradicted_guesses(step);
         self.note_doubtful_numbers(step);
         self.note_shifted_times(step);
         step.note_lost_cascade();

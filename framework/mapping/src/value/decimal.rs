@@ -176,6 +176,16 @@ impl PartialEq for Decimal<'_> {
     }
 }
 
+/// Returns whether a number is spelled like a postal code, a telephone number or a product code, as `02134`,
+/// `+49` and `12E3` are. Programs print an exponent with a sign or after a point, as in `1e-05` and `1.5E3`.
+pub(crate) fn looks_like_code(number: &str) -> bool {
+    match digits(number.strip_prefix('-').unwrap_or(number).as_bytes()) {
+        ([], rest) => rest.starts_with(b"+"),
+        ([b'0', _, ..], _) | (_, [b'e' | b'E', b'0'..=b'9', ..]) => true,
+        _ => false,
+    }
+}
+
 fn digits(bytes: &[u8]) -> (&[u8], &[u8]) {
     let end = bytes.iter().position(|byte| !byte.is_ascii_digit()).unwrap_or(bytes.len());
     bytes.split_at(end)

@@ -38,6 +38,13 @@ pub(crate) fn is_changed_by_double(text: &str) -> bool {
     !forms.any(|form| Decimal::parse(&form).as_ref() == Some(&number))
 }
 
+/// Returns whether a text is a number that is read back from a 64-bit float as the same number. This is
+/// stricter than [`is_changed_by_double`]: it covers fractions, and only the shortest form of the float counts.
+pub(crate) fn double_keeps_digits(text: &str) -> bool {
+    let mut buffer = ryu::Buffer::new();
+    double(text).is_ok_and(|value| Decimal::parse(buffer.format_finite(value)) == Decimal::parse(text))
+}
+
 /// Returns the 32-bit float that Postgres prints as this number, or that Java prints as this text.
 ///
 /// # Errors

@@ -7,12 +7,13 @@
 
 mod decimal;
 pub use decimal::Decimal;
+pub(crate) use decimal::looks_like_code;
 mod epoch;
 pub use epoch::EpochUnit;
 pub(crate) use epoch::{TIME_OF_DAY_UNITS, TIMESTAMP_UNITS, dropped_nanos, micros, unit_advice};
 mod float;
 pub use float::{double, real};
-pub(crate) use float::{is_changed_by_double, shortest};
+pub(crate) use float::{double_keeps_digits, is_changed_by_double, shortest};
 mod integer;
 pub use integer::integer;
 pub(crate) mod iso;

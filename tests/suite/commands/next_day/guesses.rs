@@ -36,7 +36,7 @@ impl<H: TestDatabase> GeneratedPipeline<H> {
         self.add_option(between(", and add ", " to the mapping").unwrap_or_default());
     }
 
-    fn add_option(&self, line: &str) {
+    pub(super) fn add_option(&self, line: &str) {
         self.folder.write("oncesink.toml", format!("{}{line}\n", self.folder.read("oncesink.toml")));
     }
 }

@@ -154,6 +154,10 @@ pub(super) struct RawSection {
     #[serde(default)]
     round: bool,
     #[serde(default)]
+    guessed_numbers: Vec<String>,
+    #[serde(default)]
+    guessed_local_times: Vec<String>,
+    #[serde(default)]
     optional: bool,
     convert_like: Option<JdbcSink>,
     connector_zone: Option<String>,
@@ -321,6 +325,8 @@ impl TryFrom<RawSection> for TableMappingSection {
             nulls_non_finite: written.non_finite == Some(NonFiniteOption::Null),
             removes_null_characters: written.null_characters == Some(NullCharacterOption::Remove),
             rounds: written.round,
+            guessed_numbers: written.guessed_numbers,
+            guessed_local_times: written.guessed_local_times,
             optional: written.optional,
             columns_of_others: Vec::new(),
             other_topic: None,

@@ -273,7 +273,7 @@ pub(super) fn is_boolean(text: &str) -> bool {
     text.eq_ignore_ascii_case("true") || text.eq_ignore_ascii_case("false")
 }
 
-/// Returns a number as JSON. A postal code such as `007` and a telephone number such as `+49` are not numbers.
+/// Returns a number as JSON. Codes such as `007`, `+49` and `12E3` are not numbers.
 pub(crate) fn json_number(text: &str) -> Option<String> {
     let digits = text.strip_prefix('-').unwrap_or(text);
     let number = match digits.bytes().next()? {
@@ -281,5 +281,5 @@ pub(crate) fn json_number(text: &str) -> Option<String> {
         b'0'..=b'9' => text.to_owned(),
         _ => return None,
     };
-    (number.trim() == number && json::is_value(&number)).then_some(number)
+    (number.trim() == number && json::is_value(&number) && !value::looks_like_code(text)).then_some(number)
 }

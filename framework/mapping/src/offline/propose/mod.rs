@@ -6,6 +6,7 @@
 mod column_notes;
 mod csv_header;
 mod hints;
+mod marks;
 mod names;
 mod nested;
 mod record_keys;
@@ -102,6 +103,8 @@ struct ProposedColumn {
     optional: bool,
     /// Whether neither a schema nor a sampled value shows the type.
     is_type_unknown: bool,
+    /// Whether the column is new, and its type comes from values without a schema.
+    is_guessed: bool,
     /// Whether the type is a JSON type that can change the doubles in the column's values.
     may_change_doubles: bool,
     /// See [`hints::epoch_unit`].
@@ -347,7 +350,11 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 from => (self.names.reserve_similar(&wanted), from),
             };
 
-            let ProposedType { of, is_array, remark } = types::choose(self.table_factory, field, writer);
+            let is_marked = self.request.existing_columns.is_none();
+            let choose =
+                if is_marked && !self.primary.contains(&name) { types::choose_marked } else { types::choose };
+            let ProposedType { of, is_array, remark } = choose(self.table_factory, field, writer);
+            let is_guessed = is_marked && field.present().any(|node| node.schema.is_none());
             let has_schema = field.values.iter().any(|node| node.schema.is_some());
             let is_type_unknown =
                 !has_schema && field.present().all(|node| self.sample.csv.is_some() && node.raw == "\"\"");
@@ -373,6 +380,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 from,
                 optional,
                 is_type_unknown,
+                is_guessed,
                 may_change_doubles,
                 epoch_unit,
                 string_content,
@@ -459,7 +467,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
     fn section(&self, table: &str) -> String {
         let columns = self.columns.iter().filter(|column| self.request.allows(&column.name));
         let columns: String = columns.filter_map(ProposedColumn::line).collect();
-        format!("table = {}\n{}{columns}", toml_string(table), self.keys.concat())
+        format!("table = {}\n{}{}{columns}", toml_string(table), self.keys.concat(), self.guess_marks())
     }
 
     /// Returns the statement that `create` and `preview --ddl` produce for this mapping, with comments.
@@ -505,6 +513,7 @@ impl ProposedColumn {
             from: None,
             optional: false,
             is_type_unknown: false,
+            is_guessed: false,
             may_change_doubles: false,
             epoch_unit: None,
             string_content: None,

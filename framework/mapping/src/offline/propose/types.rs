@@ -1,8 +1,8 @@
 //! Chooses the type of a column from a sample, for both `init` and `preview --ddl`.
 //!
 //! Invariant: a field gets the type that `create` gives it, unless its schemas disagree or a sampled value
-//! does not fit. Otherwise the type holds each value whole. A number becomes a float only if a schema says
-//! so, and a string never becomes a number.
+//! does not fit. Otherwise the type holds each value whole. A string never becomes a number. A number
+//! becomes a float only if a schema says so, or if `guessed_numbers` guards its column.
 
 use std::collections::HashSet;
 
@@ -27,10 +27,16 @@ pub(super) struct ProposedType {
 
 impl<T: Table> TableFactory<T> {
     /// Chooses a type for a mapping that already exists. The type must not need an `as` option, which the
-    /// mapping lacks.
-    pub(crate) fn type_of(&self, values: &[JsonNode<'_>], is_debezium: bool) -> (ColumnType, bool) {
+    /// mapping lacks. `is_marked` says that the mapping lists the column in `guessed_numbers`.
+    pub(crate) fn type_of(
+        &self,
+        values: &[JsonNode<'_>],
+        is_debezium: bool,
+        is_marked: bool,
+    ) -> (ColumnType, bool) {
         let writer = if is_debezium { ValueProducerKind::Debezium(None) } else { ValueProducerKind::Generic };
         let field = SampledField { path: Vec::new(), values: values.to_vec() };
+        let choose = if is_marked { choose_marked } else { choose };
         match choose(self, &field, writer) {
             ProposedType { of: ColumnType::JsonText, .. } => {
                 declared(&field, writer).unwrap_or((ColumnType::Json, false))
@@ -96,6 +102,22 @@ pub(super) fn choose<T: Table>(
         (of == ColumnType::Instant && dialect.types.has_unzoned_instants).then(|| "UTC".to_owned())
     };
     ProposedType { of, is_array, remark }
+}
+
+/// Like [`choose`], for a column that `guessed_numbers` can guard. Fractions that no decimal type holds then
+/// become doubles instead of text, if that keeps the digits of every sampled number.
+pub(super) fn choose_marked<T: Table>(
+    table_factory: &TableFactory<T>,
+    field: &SampledField<'_>,
+    writer: ValueProducerKind<'_, '_>,
+) -> ProposedType {
+    let chosen = choose(table_factory, field, writer);
+    let suits_double = chosen.of == ColumnType::Text
+        && field.present().any(|node| by_value(node.raw) == ColumnType::WideDecimal)
+        && field.present().all(|node| node.schema.is_none() && value::double_keeps_digits(node.raw))
+        && takes_all(table_factory, &ColumnType::Double.name(table_factory.dialect), field, writer);
+
+    if suits_double { ProposedType { of: ColumnType::Double, ..chosen } } else { chosen }
 }
 
 /// Returns whether a field with nested doubles gets a JSON type that does not keep all their digits.
