@@ -34,7 +34,8 @@ struct RecordPreview {
     /// The value as JSON, if it is written with a schema.
     #[serde(skip_serializing_if = "Option::is_none")]
     decoded_value: Option<String>,
-    headers: Vec<(String, Option<String>)>,
+    /// It is `None` if the headers cannot be read.
+    headers: Option<Vec<(String, Option<String>)>>,
     target: String,
     becomes: RecordOutcome,
     /// The columns of the row whose values are added to the stored values.
@@ -242,7 +243,9 @@ fn show(
         value: record.value().map(bytes),
         decoded_key: decoded.key,
         decoded_value: decoded.value,
-        headers: record.headers().iter().map(|(name, value)| (name.into_owned(), value.map(bytes))).collect(),
+        headers: record.readable_headers().map(|headers| {
+            headers.iter().map(|(name, value)| (name.into_owned(), value.map(bytes))).collect()
+        }),
         target,
         becomes,
         adds: sums.next().unwrap_or_default(),
@@ -266,7 +269,10 @@ fn text(shown: &PreviewReport) -> String {
         let key = record.decoded_key.as_ref().or(record.key.as_ref());
         let value = record.decoded_value.as_deref().or(record.value.as_deref());
         text.push_str(&format!("{topic}/{partition}@{offset}  key {}", or_none(key)));
-        for (name, value) in &record.headers {
+        if record.headers.is_none() {
+            text.push_str("  headers unreadable");
+        }
+        for (name, value) in record.headers.iter().flatten() {
             text.push_str(&format!("  header {name} {}", or_none(value.as_ref())));
         }
         text.push_str(&format!("\n  {}\n", value.unwrap_or("no value")));

@@ -1,6 +1,6 @@
 //! What a connector would do with sample records.
 
-use oncesink::config::SinkSection;
+use oncesink::config::{OnBadRecord, SinkSection};
 use oncesink::plan::{Account, MappingSummary, Preview};
 use oncesink::tables::{Managed, TableAlteration};
 use oncesink::{BadRecord, Failure, OperableStore, Record, Sink, SinkError};
@@ -48,13 +48,18 @@ pub(super) fn previewed<S: OperableStore, K: Sink<S>>(
         Some(bad) => Err(bad.into()),
         None => opened.previews(record),
     };
-    let becomes = sampled.records.iter().map(|record| match previews(record) {
-        Ok(becomes) => Ok(Ok(becomes)),
-        Err(SinkError::Bad(bad)) => match bad.into_iter().next() {
+    let loses_headers = |record: &Record<'_>| {
+        sink.on_bad_record == OnBadRecord::DeadLetter && record.readable_headers().is_none()
+    };
+    let becomes = sampled.records.iter().map(|record| match (previews(record), record.header_error()) {
+        (_, Some(bad)) => Ok(Err(bad)),
+        (Ok(becomes), None) => Ok(Ok(becomes)),
+        (Err(SinkError::Bad(bad)), None) => match bad.into_iter().next() {
+            Some(bad) if loses_headers(record) => Ok(Err(bad.with_unsaved_headers())),
             Some(bad) => Ok(Err(bad)),
             None => Err(Failure::fatal("the connector rejected a record without giving a reason").into()),
         },
-        Err(failed) => Err(failed),
+        (Err(failed), None) => Err(failed),
     });
 
     Ok(TopicPreview {

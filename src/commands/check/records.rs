@@ -339,6 +339,7 @@ async fn find_rare_paths(
 
 fn stops_partition(sink: &SinkSection, sample: &TopicSample, bad: &BadRecord) -> bool {
     match sink.on_bad_record {
+        _ if bad.reason == Reason::UnreadableHeaders => true,
         _ if sample.is_in_dead_letter_range(bad) => false,
         OnBadRecord::Stop => true,
         OnBadRecord::DeadLetter => false,

@@ -14,6 +14,7 @@ mod host;
 mod identity;
 mod kit;
 mod lost_offsets;
+mod many_headers;
 mod nested;
 mod rejections;
 mod retry_limit;

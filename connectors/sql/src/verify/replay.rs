@@ -260,7 +260,7 @@ fn with_contents(part: &Part, contents: &BTreeMap<i64, ReplayedContent>) -> Part
             Some(content) => (content.key.as_deref(), content.value.as_deref()),
             None => (record.key(), record.value()),
         };
-        slice.push(record.offset(), record.timestamp(), None, key, value, record.headers().bytes());
+        slice.push_with_content(&record, key, value);
     }
 
     let kept: HashSet<i64> = part.records().map(|record| record.offset()).collect();

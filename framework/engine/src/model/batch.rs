@@ -6,6 +6,7 @@
 
 mod part;
 mod tail;
+mod unreadable_headers;
 pub use part::{Part, RecordIter};
 pub use tail::PartitionTail;
 
@@ -16,6 +17,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::{Mutex, PoisonError};
 
 use self::tail::SliceLead;
+use self::unreadable_headers::UnreadableHeaders;
 use crate::model::custom_sink::AfterCommit;
 use crate::model::dead_letter::DeadLetter;
 use crate::model::error::BadRecord;
@@ -75,6 +77,8 @@ pub struct Slice {
     end: SliceEnd,
     entries: Vec<RecordEntry>,
     headers: Vec<HeaderSpan>,
+    /// The records whose headers are not in `headers`, in offset order.
+    unreadable_headers: Vec<UnreadableHeaders>,
     arena: Vec<u8>,
     lookups: SchemaLookups,
 }
@@ -178,6 +182,7 @@ impl SliceBuilder {
             end: SliceEnd::default(),
             entries: Vec::new(),
             headers: Vec::new(),
+            unreadable_headers: Vec::new(),
             arena: Vec::new(),
             lookups: SchemaLookups::default(),
         };

@@ -64,13 +64,15 @@ pub enum Reason {
     Ambiguous,
     /// Compaction has removed the delete event before a tombstone, which cannot safely take its place.
     LoneTombstone,
+    /// The record's headers are needed, but cannot be read. Such a record never becomes a dead letter.
+    UnreadableHeaders,
     /// A handler rejected the record with a code of its own.
     Custom(RejectionCode),
 }
 
 impl Reason {
     /// All reasons except [`Reason::Custom`].
-    pub const ALL: [Self; 29] = [
+    pub const ALL: [Self; 30] = [
         Self::InvalidJson,
         Self::InvalidUtf8,
         Self::Tombstone,
@@ -100,12 +102,13 @@ impl Reason {
         Self::UnreadField,
         Self::Ambiguous,
         Self::LoneTombstone,
+        Self::UnreadableHeaders,
     ];
 
     /// Returns whether `on_bad_record = "skip"` drops a record with this reason. Otherwise, the record may be
     /// valid and only lacks a decision in the configuration, so it stops its partition.
     pub const fn is_skippable(self) -> bool {
-        !matches!(self, Self::UnreadField | Self::Ambiguous | Self::LoneTombstone)
+        !matches!(self, Self::UnreadField | Self::Ambiguous | Self::LoneTombstone | Self::UnreadableHeaders)
     }
 
     /// Returns the general reason of which this one is a special case, or else this reason.
@@ -143,7 +146,8 @@ impl Reason {
             | Self::NullInKey
             | Self::NoId
             | Self::UnknownSchema
-            | Self::InvalidRecord => "decode",
+            | Self::InvalidRecord
+            | Self::UnreadableHeaders => "decode",
             Self::WrongType
             | Self::NotANumber
             | Self::NotATime
@@ -201,6 +205,7 @@ impl Reason {
             Self::UnreadField => "unread_field",
             Self::Ambiguous => "ambiguous",
             Self::LoneTombstone => "lone_tombstone",
+            Self::UnreadableHeaders => "unreadable_headers",
             Self::Custom(code) => code.as_str(),
         }
     }

@@ -89,7 +89,12 @@ impl<'a> Record<'a> {
     }
 
     /// Returns the headers, in the order in which the producer wrote them.
+    ///
+    /// More than 100,000 headers cannot be read. The result is then empty, but the transaction is rolled back
+    /// and the partition stops at this record. Work that runs after the commit lacks this protection.
+    #[inline]
     pub fn headers(&self) -> Headers<'a> {
+        self.note_header_request();
         self.headers
     }
 

@@ -92,7 +92,8 @@ fn check_headers(record: &Record<'_>, part: RecordPart, bytes: &[u8]) -> Result<
             "apicurio.value.encoding",
         ),
     };
-    let headers = record.headers();
+    // A sink without schemas needs no headers. Any other sink requests them when it reads the frame.
+    let Some(headers) = record.readable_headers() else { return Ok(()) };
     let Some(name) = ids.into_iter().find(|name| headers.last(name).is_some()) else { return Ok(()) };
     // A small Avro number can look like a JSON digit.
     let is_binary = headers.last(encoding) == Some(&b"BINARY"[..]);

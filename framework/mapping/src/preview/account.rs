@@ -336,8 +336,9 @@ impl<'r> MappingSample<'r> {
         };
         self.keys.extend(key_json.map(PathRoot::Json));
 
-        let header_names = input.record.headers().iter().map(|(name, _)| name.into_owned()).collect();
-        self.headers.push(PathRoot::Headers(header_names));
+        if let Some(headers) = input.record.readable_headers() {
+            self.headers.push(PathRoot::Headers(headers.iter().map(|(name, _)| name.into_owned()).collect()));
+        }
         self.has_matched_a_record = true;
     }
 

@@ -22,8 +22,8 @@ static FIRST_MARK: LazyLock<Option<Regex>> =
 
 /// Rules out nearly all records without decoding them.
 fn may_begin_snapshot(record: &Record<'_>) -> bool {
-    let is_in_header =
-        |name: &&str| record.headers().last(name).is_some_and(|mark| mark.starts_with(b"first"));
+    let header = |name: &str| record.readable_headers()?.last(name);
+    let is_in_header = |name: &&str| header(name).is_some_and(|mark| mark.starts_with(b"first"));
     record.value().is_some_and(|value| FIRST_MARK.as_ref().is_none_or(|mark| mark.is_match(value)))
         || FLATTENED_MARKS.iter().any(is_in_header)
 }

@@ -56,7 +56,8 @@ impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
             if step.element.or(step.input.nth).is_some_and(|nth| nth > 0) {
                 // The key and the headers count too, because they are searched again for each of several
                 // values.
-                let metadata = record.key().map_or(0, <[u8]>::len) + record.headers().iter().size_hint().0;
+                let headers = record.readable_headers().map_or(0, |headers| headers.iter().size_hint().0);
+                let metadata = record.key().map_or(0, <[u8]>::len) + headers;
                 total_size +=
                     metadata + row.cells.iter().flatten().map(Value::approximate_size).sum::<usize>();
                 if total_size
@@ -91,7 +92,8 @@ fn complete_error<'b, T: Table>(
 
 /// Returns the total size of a record's value and the values of its headers.
 fn size_of_values(record: &Record<'_>) -> usize {
-    record.headers().iter().map(|(_, value)| value).chain([record.value()]).flatten().map(<[u8]>::len).sum()
+    let headers = record.readable_headers().into_iter().flat_map(|headers| headers.bytes());
+    headers.map(|(_, value)| value).chain([record.value()]).flatten().map(<[u8]>::len).sum()
 }
 
 fn too_large() -> String {

@@ -236,6 +236,10 @@ impl<T: Table> TopicMappings<T> {
             if found.rejection.is_none() && !found.has_unknown_fields {
                 found.doubt = router.take_doubt().map(|bad| bad.reason);
             }
+            // No policy skips such a record, whatever else seems to be wrong with it.
+            if let Some(bad) = record.header_error() {
+                (found.rejection, found.has_unknown_fields, found.doubt) = (None, false, Some(bad.reason));
+            }
             all.push(found);
         }
         Ok(all)

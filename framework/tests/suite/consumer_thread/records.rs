@@ -39,14 +39,14 @@ async fn record_arrives_with_key_value_timestamp_and_headers() {
             0 => {
                 assert_eq!((record.key(), record.value()), (Some(&b"k"[..]), Some(&b"v"[..])));
                 assert_eq!(record.timestamp(), Some(1_700_000_000_123));
-                let headers: Vec<_> = record.headers().collect();
+                let headers: Vec<_> = record.headers().unwrap().collect();
                 let expected: [(&[u8], Option<&[u8]>); 3] =
                     [(b"a", Some(b"1")), (b"a", None), (b"b", Some(b""))];
                 assert_eq!(headers, expected);
             }
             _ => {
                 assert_eq!((record.key(), record.value()), (None, None));
-                assert_eq!(record.headers().count(), 0);
+                assert_eq!(record.headers().unwrap().count(), 0);
             }
         }
         records += 1;
@@ -95,7 +95,7 @@ async fn headers_are_found_after_any_value_with_every_codec() {
         assert!(started_at.elapsed() < DEADLINE, "{read} records");
         match queue.poll() {
             Some(QueueItem::Record(record)) => {
-                let found = (record.value(), record.headers().count());
+                let found = (record.value(), record.headers().unwrap().count());
                 assert_eq!(
                     found,
                     (value(read % RECORDS_PER_CODEC).as_deref(), header_count(read % RECORDS_PER_CODEC)),

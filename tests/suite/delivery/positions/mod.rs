@@ -8,6 +8,7 @@ mod into_rows;
 mod large_fetches;
 mod leader_epochs;
 mod leaderless;
+mod many_headers;
 mod missing_markers;
 mod missing_topic_ids;
 mod moved_topics;

@@ -202,6 +202,7 @@ impl<'c> RecordCheck<'c> {
             schemas.answer(&records, || sink.produced_rows(&place.topic, tables, &records)).await??;
 
         for (record, produced) in records.iter().zip(produced) {
+            let produced = record.header_error().map_or(produced, |bad| Err(bad.code()));
             let (offset, letter) = (record.offset(), letters.get(&record.offset()));
             let corrected = letter.filter(|letter| letter.status != DISCARDED && letter.differs_from(record));
             if corrected.is_some_and(|letter| letter.status != REPLAYED) {

@@ -140,6 +140,10 @@ impl Part {
     pub(crate) fn policy_for(&self, bad: &BadRecord, policy: OnBadRecord) -> OnBadRecord {
         match self.policy_at(bad.offset, policy) {
             OnBadRecord::Skip if !bad.reason.is_skippable() => OnBadRecord::Stop,
+            // The dead letter would lack the headers.
+            OnBadRecord::DeadLetter if self.slice.unreadable_headers_at(bad.offset).is_some() => {
+                OnBadRecord::Stop
+            }
             policy => policy,
         }
     }

@@ -92,7 +92,7 @@ impl SliceBuilder {
     }
 
     fn copy_record(&mut self, record: &Record<'_>) -> RecordEntry {
-        let (key, value, headers) = (record.key(), record.value(), record.headers().bytes());
+        let (key, value, headers) = (record.key(), record.value(), record.headers.bytes());
         self.copy_entry(record.offset(), record.timestamp(), None, key, value, headers)
     }
 }

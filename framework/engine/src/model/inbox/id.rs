@@ -116,7 +116,7 @@ impl DedupeOptions {
         for path in &self.paths {
             let part = read(path, record).map_err(|flaw| {
                 let message = format!("{path}, the event id configured in dedupe, {flaw}");
-                Box::new(record.bad_record(Reason::NoId, message))
+                Box::new(record.header_error().unwrap_or_else(|| record.bad_record(Reason::NoId, message)))
             })?;
             // The length distinguishes ("a", "bc") from ("ab", "c").
             if is_composite {

@@ -80,7 +80,7 @@ impl<'a> Record<'a> {
 
         if let Some(files) = self.lookups.files.get() {
             match files.get(file) {
-                Some(_) if self.headers.last(name).is_some() => {
+                Some(_) if self.headers().last(name).is_some() => {
                     return Err(format!(
                         "the header {name} names a schema of a registry, but the sink uses the {file}"
                     ));
@@ -99,6 +99,11 @@ impl<'a> Record<'a> {
             return glue::frame(bytes, || {
                 self.lookups.inflated.place(offsets, self.offset, file == KEY_FILE)
             });
+        }
+
+        // Without a registry, no header can change how the bytes are decoded.
+        if self.slice.has_unreadable_headers() && self.has_registry() {
+            self.note_header_request();
         }
 
         let Some(header) = self.headers.last(name) else { return Ok(number(bytes)) };

@@ -90,6 +90,12 @@ impl<K> OpenedSink<K> {
             return Err(Failure::new(Class::Transient, "a schema has not been fetched yet").into());
         }
 
+        // Neither can it if the sink has taken unreadable headers for absent ones.
+        let header_errors = batch.header_errors();
+        if !header_errors.is_empty() {
+            return self.remember_verdict(batch, Err(header_errors));
+        }
+
         match encoded {
             Ok(encoded) => {
                 batch.set_encoded(encoded);

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::model::accounting::{TopicCounts, Written};
+use crate::model::batch::Batch;
 use crate::model::commit_refusal::CommitRefusal;
 use crate::model::custom_sink::{classify_guard_failure, classify_missing_row, is_cancelled};
 use crate::model::error::{BadRecord, Class, CommitFailure, Failure, FailureCause, SinkError};
@@ -303,7 +304,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         if are_unfetched(self.batch.parts()) {
             return Err(Abort::RollBackAndClose(TransactionOutcome::SchemasMissing));
         }
-        let written = result.map_err(|error| match error {
+        let written = with_header_errors(result, &self.batch).map_err(|error| match error {
             SinkError::Bad(records) => Abort::RollBackAndClose(TransactionOutcome::Bad(records)),
             SinkError::Failed(failure) => self.abort_for_failed_write(failure),
         })?;
@@ -471,6 +472,17 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             }
             () = self.gate.withdrawn() => Err(TransactionOutcome::Withdrawn),
         }
+    }
+}
+
+/// Replaces the result of a write that has taken unreadable headers for absent ones. A fatal failure and a lost
+/// session are kept, because they need their own handling. The next encoding then reports the headers.
+fn with_header_errors(result: Result<Written, SinkError>, batch: &Batch) -> Result<Written, SinkError> {
+    let header_errors = batch.header_errors();
+    match &result {
+        _ if header_errors.is_empty() => result,
+        Err(SinkError::Failed(failure)) if failure.class == Class::Fatal || !failure.session_alive => result,
+        _ => Err(SinkError::Bad(header_errors)),
     }
 }
 

@@ -199,7 +199,11 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     }
 
     async fn touches(&self, sink: &K, part: &Part) -> Result<Vec<Touches>, Failure> {
-        self.ask(part, |record| sink.touches(record)).await
+        let touches = |record: &Record<'_>| {
+            let touches = sink.touches(record);
+            if record.header_error().is_some() { Touches::Unreadable(None) } else { touches }
+        };
+        self.ask(part, touches).await
     }
 
     async fn letter_touches(&self, sink: &K, part: &Part) -> Result<Vec<Touches>, Failure> {

@@ -153,7 +153,11 @@ pub(super) fn propose<T: Table>(
     if request.ledger.is_none() && !is_copy {
         draft.add_key_column(records);
     }
-    if request.ledger.is_none() && records.iter().any(|record| record.headers().iter().next().is_some()) {
+    if request.ledger.is_none()
+        && records
+            .iter()
+            .any(|record| record.readable_headers().is_none_or(|all| all.iter().next().is_some()))
+    {
         draft
             .notes
             .push("headers are not written; columns.<column> = \"header.<name>\" keeps one".to_owned());

@@ -13,6 +13,7 @@ use rdkafka::bindings as native;
 use rdkafka::types::RDKafkaRespErr;
 
 use crate::clients::kafka::ErrorCode;
+use crate::model::batch::SliceBuilder;
 use crate::model::record::TopicPartition;
 
 /// One item from a writer's queue.
@@ -231,15 +232,31 @@ impl<'q> RawRecord<'q> {
         unsafe { bytes(self.message.payload, self.message.len) }
     }
 
-    /// Iterates over the headers in the order in which the producer wrote them.
-    pub fn headers(&self) -> RawHeaders<'q> {
+    /// Iterates over the headers in the order in which the producer wrote them. Returns `None` if librdkafka
+    /// cannot parse them, as when there are more than 100,000.
+    pub fn headers(&self) -> Option<RawHeaders<'q>> {
         let mut headers = ptr::null_mut();
-        let none = self.counts_no_headers() || {
-            // SAFETY: the message is valid; the headers are its own and live as long as it does.
-            let code = unsafe { native::rd_kafka_message_headers(self.message, &raw mut headers) };
-            code != RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR
-        };
-        RawHeaders { headers: if none { ptr::null_mut() } else { headers }, next: 0, record: PhantomData }
+        if !self.counts_no_headers() {
+            // SAFETY: the message is valid; the headers are its own and live as long as it does. The pointer
+            // is set only on success.
+            match unsafe { native::rd_kafka_message_headers(self.message, &raw mut headers) } {
+                RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR | RDKafkaRespErr::RD_KAFKA_RESP_ERR__NOENT => {}
+                _ => return None,
+            }
+        }
+        Some(RawHeaders { headers, next: 0, record: PhantomData })
+    }
+
+    /// Appends a copy of this record to a slice, with this leader epoch.
+    #[inline]
+    pub(crate) fn copy_to(&self, slice: &mut SliceBuilder, leader_epoch: Option<i32>) {
+        let (offset, timestamp, key, value) = (self.offset(), self.timestamp(), self.key(), self.value());
+        if let Some(headers) = self.headers() {
+            slice.push(offset, timestamp, leader_epoch, key, value, headers);
+        } else {
+            slice.push(offset, timestamp, leader_epoch, key, value, []);
+            slice.mark_headers_unreadable();
+        }
     }
 
     /// Returns whether the header count, which follows the value on the wire, is known to be zero. This fast

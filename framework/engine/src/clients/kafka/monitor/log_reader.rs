@@ -119,14 +119,7 @@ fn piece(
                 if record.offset() >= within.to {
                     slice.pass_to(within.to);
                 } else if record.offset() >= slice.to() {
-                    slice.push(
-                        record.offset(),
-                        record.timestamp(),
-                        None,
-                        record.key(),
-                        record.value(),
-                        record.headers(),
-                    );
+                    record.copy_to(&mut slice, None);
                 }
                 heard = Instant::now();
             }

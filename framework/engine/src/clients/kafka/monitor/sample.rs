@@ -123,17 +123,8 @@ fn records(
                 let Some((slice, end)) = slices.get_mut(&message.partition()) else { continue };
                 let record = RawRecord::of(&message);
                 if slice.len() < each && record.offset() >= slice.to() {
-                    let offset = record.offset();
-                    let timestamp = record.timestamp();
                     let before = slice.inflated_bytes();
-                    slice.push(
-                        offset,
-                        timestamp,
-                        record.leader_epoch(),
-                        record.key(),
-                        record.value(),
-                        record.headers(),
-                    );
+                    record.copy_to(slice, record.leader_epoch());
                     inflated += slice.inflated_bytes() - before;
                 }
 

@@ -67,6 +67,9 @@ impl Sink<Kafka> for TopicSink {
     }
 
     fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError> {
+        // The headers are not shown, but `write` forwards them.
+        record.note_header_request();
+
         let shown = |bytes: &[u8]| match str::from_utf8(bytes) {
             Ok(text) => text.to_owned(),
             Err(_) => bytes.escape_ascii().to_string(),

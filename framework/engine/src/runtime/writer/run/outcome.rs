@@ -150,10 +150,11 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             return WriterEvent::RolledBack { class: Class::Fatal };
         }
 
-        // A record that cannot be encoded, or has no event id, is bad whatever records precede it.
+        // A record that cannot be encoded, or lacks its event id or headers, is bad whatever precedes it.
         let failed_to_encode = !batch.is_encoded();
-        let lack_event_ids = records.iter().all(|bad| bad.reason == Reason::NoId);
-        if failed_to_encode || lack_event_ids {
+        let are_incomplete =
+            records.iter().all(|bad| matches!(bad.reason, Reason::NoId | Reason::UnreadableHeaders));
+        if failed_to_encode || are_incomplete {
             return WriterEvent::Bad { records };
         }
 

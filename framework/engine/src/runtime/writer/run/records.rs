@@ -68,14 +68,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 };
 
                 let before = builder.buffered_bytes();
-                builder.push(
-                    record.offset(),
-                    record.timestamp(),
-                    record.leader_epoch(),
-                    record.key(),
-                    record.value(),
-                    record.headers(),
-                );
+                record.copy_to(builder, record.leader_epoch());
 
                 let bytes = builder.buffered_bytes() - before;
                 self.batch_builder.count_record(bytes, now);

@@ -135,7 +135,15 @@ impl WriterState {
             }
 
             match claimed.part.policy_for(&bad, self.policy) {
-                OnBadRecord::Stop if self.policy == OnBadRecord::Skip => {
+                // Only unreadable headers keep a record from becoming a dead letter here.
+                OnBadRecord::Stop
+                    if claimed.part.policy_at(offset, self.policy) == OnBadRecord::DeadLetter =>
+                {
+                    return self.stop_before(claimed, bad.with_unsaved_headers(), effects);
+                }
+                OnBadRecord::Stop
+                    if self.policy == OnBadRecord::Skip && bad.reason != Reason::UnreadableHeaders =>
+                {
                     let message =
                         format!("{}. The record is not skipped, because it may be valid", bad.message);
                     return self.stop_before(claimed, BadRecord { message, ..bad }, effects);
