@@ -142,6 +142,9 @@ impl DatabaseCheck<'_> {
                 Ok(Some(sample)) => {
                     if is_writable {
                         report.checks.extend(mapping(context, sink, topic, &sample).await);
+                        if let Some(message) = &sample.failed_batch {
+                            report.checks.push(CheckFinding::new("mapping", &**topic, Err(message.clone())));
+                        }
                     }
                     if let Some(ddl) = &mut ddl {
                         report.checks.extend(ddl.add_topic(topic, &sample).await);

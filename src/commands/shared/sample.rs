@@ -47,6 +47,8 @@ pub(crate) struct TopicSample {
     skipped: BTreeSet<(i32, i64)>,
     /// The offsets before which `resume --dead-letter` has bad records saved.
     dead_letter_ends: HashMap<TopicPartition, i64>,
+    /// The message about a batch among the next records that cannot be decompressed.
+    pub(crate) failed_batch: Option<String>,
 }
 
 impl TopicSample {
@@ -76,7 +78,8 @@ impl TopicSample {
             logs.iter().map(rest).collect()
         };
         let waiting = from(&|place, ends| starts.get(place).copied().unwrap_or(ends.log_start));
-        let mut next = monitor.first_records(&sink.group, &waiting, limit).await.map_err(failed)?;
+        let (mut next, failed_batch) =
+            monitor.first_records_and_failed_batch(&sink.group, &waiting, limit).await.map_err(failed)?;
         next.retain(|part| part.records().next().is_some());
 
         let mut newest = Vec::new();
@@ -105,7 +108,7 @@ impl TopicSample {
             stored.is_empty() && sink.start_group.is_none() && matches!(sink.start, StartPolicy::Earliest);
         let places = logs.into_iter().map(|(place, _)| place);
         let positioned = places.filter(|place| starts_at_beginning || stored.contains_key(place)).collect();
-        Ok(Some(Self { next, newest, gaps, positioned, stored, ..Self::default() }))
+        Ok(Some(Self { next, newest, gaps, positioned, stored, failed_batch, ..Self::default() }))
     }
 
     /// Reads what `skip` and `resume --dead-letter` have decided about the records. If the events cannot be

@@ -208,7 +208,7 @@ impl ModelWorld {
             };
             if next < self.log_start[partition] {
                 self.owners[owner].consumer.fetching[partition] = None;
-                let reason = ReadInterruption::OutOfRange;
+                let reason = ReadInterruption::OutOfRange(String::new());
                 return self.write(
                     scenario,
                     owner,

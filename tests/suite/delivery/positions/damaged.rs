@@ -34,8 +34,9 @@ async fn corrupted_batch_blocks_its_partition_until_repaired() {
     wait_for_log(&process, &[&format!("{}/0: ", pipeline.topic), "reading again from the stored offset"])
         .await;
     let http = Http::of(&process).await;
-    let is_reported =
-        async || http.get("/readyz").await.1.contains(&format!("{}/0: Error on its queue", pipeline.topic));
+    let reason = format!("{}/0: its next records cannot be read: MessageSet at offset 50", pipeline.topic);
+    wait_for_log(&process, &[&reason, "failed CRC32C check"]).await;
+    let is_reported = async || http.get("/readyz").await.1.contains(&reason);
     eventually_within(TIMEOUT, is_reported, |is_reported| *is_reported).await;
     assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await, (0..50).collect::<Vec<i64>>());
     assert_eq!(pipeline.stored_offset(0).await, 50);

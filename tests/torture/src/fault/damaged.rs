@@ -41,7 +41,7 @@ struct Damaged {
 impl Damaged {
     /// Returns the message that an instance logs when it cannot read the partition.
     fn message(&self) -> String {
-        format!("{SECOND}/{}: Error on its queue; reading again", self.place.0)
+        format!("{SECOND}/{}: its next records cannot be read", self.place.0)
     }
 
     /// Restarts aborted instances until the restored record is written.

@@ -25,6 +25,7 @@ pub(crate) mod events;
 pub(crate) use events::{AssignmentEpoch, ConsumerCommand, ConsumerEvent, FatalErrorKind, FetchStart};
 pub(crate) mod consumer;
 mod context;
+pub(crate) mod decompression;
 mod membership;
 mod mirror;
 pub(crate) use consumer::start_with_membership_and_mirror;

@@ -68,6 +68,8 @@ pub(crate) struct AssignedPartition {
     intact_until: Option<i64>,
     /// The time since which the partition's queue has delivered errors instead of records, without progress.
     broken_since: Option<Duration>,
+    /// librdkafka's reason for the last of these errors.
+    read_error: Option<String>,
     /// The recent times at which a transaction failed because the row was not ours. Too many of them mean
     /// that two processes compete for the partition, which is then halted.
     fenced_at: Vec<Duration>,

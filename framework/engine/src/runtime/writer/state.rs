@@ -301,7 +301,9 @@ impl WriterState {
         }
         partition.is_open = false;
 
-        if reason == ReadInterruption::Error && partition.stored < partition.next_offset {
+        let is_fetch_error =
+            matches!(reason, ReadInterruption::Error(_) | ReadInterruption::Decompression { .. });
+        if is_fetch_error && partition.stored < partition.next_offset {
             partition.interruption = Some(reason);
             return;
         }

@@ -1,7 +1,7 @@
 //! The items in a writer's queue: records, ends of partitions, and errors that stop a partition.
 //!
-//! Invariant: all data borrows from the event that delivered it. Only a record or an end of partition may
-//! expose its offset, because librdkafka reports meaningless offsets after a checksum error.
+//! Invariant: all data borrows from the event that delivered it. An error exposes its offset only if
+//! decompression has failed, because librdkafka reports meaningless offsets after a checksum error.
 
 use std::ffi::{CStr, c_char};
 use std::fmt;
@@ -12,7 +12,7 @@ use std::slice;
 use rdkafka::bindings as native;
 use rdkafka::types::RDKafkaRespErr;
 
-use crate::clients::kafka::ErrorCode;
+use crate::clients::kafka::{ErrorCode, decompression};
 use crate::model::batch::SliceBuilder;
 use crate::model::record::TopicPartition;
 
@@ -47,6 +47,8 @@ pub enum QueueItem<'q> {
         /// Whether the offset to read is before the start or after the end of the log. This error may belong
         /// to the previous assignment.
         out_of_range: bool,
+        /// The first offset of the batch, if it cannot be decompressed.
+        compressed_batch: Option<i64>,
         /// librdkafka's error message.
         reason: String,
     },
@@ -130,7 +132,17 @@ impl NativeEvent {
                 let truncated = reset && reason.to_ascii_lowercase().contains("log truncation detected");
                 let intact = if truncated { broker_end(&reason) } else { None };
                 let out_of_range = reset && !truncated;
-                QueueItem::Broken { topic, partition, code, truncated, intact, out_of_range, reason }
+                let compressed_batch = decompression::has_failed(code, &reason).then_some(offset);
+                QueueItem::Broken {
+                    topic,
+                    partition,
+                    code,
+                    truncated,
+                    intact,
+                    out_of_range,
+                    compressed_batch,
+                    reason,
+                }
             }
         }
     }

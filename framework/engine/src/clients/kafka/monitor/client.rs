@@ -39,6 +39,8 @@ pub(super) struct MonitorContext {
     /// Whether any request has been answered. After that, requests always wait for their full timeout.
     answered: AtomicBool,
     pub(super) skips: SkipDetector,
+    /// The text of the last error. The error that a poll returns has only its code.
+    pub(super) last_reason: Mutex<String>,
 }
 
 impl ClientContext for MonitorContext {
@@ -58,6 +60,7 @@ impl ClientContext for MonitorContext {
     }
 
     fn error(&self, error: KafkaError, reason: &str) {
+        reason.clone_into(&mut locked(&self.last_reason));
         if error.rdkafka_error_code() != Some(ErrorCode::AllBrokersDown) {
             self.words.note(reason);
         }

@@ -124,7 +124,7 @@ fn piece(
                 heard = Instant::now();
             }
             ReaderEvent::End(_) => slice.pass_to(within.to),
-            ReaderEvent::Failed(error) => return Err(error.to_string()),
+            ReaderEvent::Failed(error) => return Err(reader.describe(&error)),
             _ if is_skipping(&reader.client) => heard = Instant::now(),
             _ if heard.elapsed() > SILENCE_MAX => {
                 return Err(format!("no record arrived within {} s", SILENCE_MAX.as_secs()));

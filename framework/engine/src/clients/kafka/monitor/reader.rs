@@ -13,7 +13,7 @@ use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 
 use super::{Monitor, MonitorClient, client_of, config, locked};
 use crate::clients::kafka::skips::STATISTICS_INTERVAL;
-use crate::clients::kafka::{ClientError, ErrorCode};
+use crate::clients::kafka::{ClientError, ErrorCode, decompression};
 
 /// The maximum time for which one poll blocks.
 const POLL_MAX: Duration = Duration::from_millis(50);
@@ -108,6 +108,23 @@ impl PartitionReader {
             Some(Err(error)) => ReaderEvent::Failed(error),
             None => ReaderEvent::Idle,
         }
+    }
+
+    /// Describes the error that the last poll has returned, with librdkafka's reason.
+    pub(super) fn describe(&self, error: &KafkaError) -> String {
+        if let Some(message) = self.describe_failed_decompression(error) {
+            return message;
+        }
+
+        let reason = locked(&self.client.context().last_reason).clone();
+        if reason.is_empty() { error.to_string() } else { reason }
+    }
+
+    /// Like [`Self::describe`], but only for a batch that cannot be decompressed.
+    pub(super) fn describe_failed_decompression(&self, error: &KafkaError) -> Option<String> {
+        let reason = locked(&self.client.context().last_reason);
+        decompression::has_failed(error.rdkafka_error_code()?, &reason)
+            .then(|| decompression::explain(None, &reason))
     }
 
     /// Discards the events that have queued up since the last poll.

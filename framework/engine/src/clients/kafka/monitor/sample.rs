@@ -23,6 +23,14 @@ const READ_MAX: Duration = Duration::from_secs(10);
 /// The sample of a topic ends once its compressed frames of AWS Glue amount to this many bytes.
 const INFLATED_MAX: usize = 12 << 20;
 
+/// The first records of some partitions.
+#[derive(Default)]
+struct Sample {
+    parts: Vec<Part>,
+    /// The messages about the batches that could not be decompressed.
+    failed_batches: BTreeSet<String>,
+}
+
 impl Monitor {
     /// Returns up to `each` records from the start of each partition. A partition that delivers none in time
     /// is left out. The consumer group is named for brokers that check it, and is not joined.
@@ -38,6 +46,22 @@ impl Monitor {
         self.sample(group, partitions, each, false).await
     }
 
+    /// Like [`first_records`](Self::first_records), but also returns the message about a batch that could not
+    /// be decompressed, at which a sink would stop.
+    ///
+    /// # Errors
+    /// Fails like [`first_records`](Self::first_records).
+    #[doc(hidden)]
+    pub async fn first_records_and_failed_batch(
+        &self,
+        group: &str,
+        partitions: &[(TopicPartition, PartitionBounds)],
+        each: usize,
+    ) -> Result<(Vec<Part>, Option<String>), MonitorError> {
+        let mut sample = self.read_sample(group, partitions, each, false).await?;
+        Ok((sample.parts, sample.failed_batches.pop_first()))
+    }
+
     /// Like [`first_records`](Self::first_records). If `inflates` is set, it decompresses the frames of AWS
     /// Glue, and returns fewer records if they are large.
     pub(crate) async fn sample(
@@ -47,11 +71,21 @@ impl Monitor {
         each: usize,
         inflates: bool,
     ) -> Result<Vec<Part>, MonitorError> {
+        Ok(self.read_sample(group, partitions, each, inflates).await?.parts)
+    }
+
+    async fn read_sample(
+        &self,
+        group: &str,
+        partitions: &[(TopicPartition, PartitionBounds)],
+        each: usize,
+        inflates: bool,
+    ) -> Result<Sample, MonitorError> {
         let config = self.reader_config(group, &SMALL_RESPONSES);
         let wanted: Vec<(TopicPartition, PartitionBounds)> =
             partitions.iter().filter(|(_, ends)| ends.log_start < ends.last_stable).cloned().collect();
         if wanted.is_empty() || each == 0 {
-            return Ok(Vec::new());
+            return Ok(Sample::default());
         }
 
         let (sender, sample) = oneshot::channel();
@@ -79,8 +113,8 @@ fn read(
     each: usize,
     inflates: bool,
     is_cancelled: &dyn Fn() -> bool,
-) -> Result<Vec<Part>, MonitorError> {
-    let mut parts = Vec::new();
+) -> Result<Sample, MonitorError> {
+    let mut sample = Sample::default();
     let mut topics: BTreeMap<&str, Vec<&(TopicPartition, PartitionBounds)>> = BTreeMap::new();
     for partition in wanted {
         topics.entry(&partition.0.topic).or_default().push(partition);
@@ -88,9 +122,11 @@ fn read(
     for (topic, partitions) in &topics {
         let starts = partitions.iter().map(|(place, ends)| (place.partition, ends.log_start));
         reader.assign(topic, starts).map_err(failed)?;
-        parts.append(&mut records(reader, partitions, each, inflates, is_cancelled)?);
+        let of_topic = records(reader, partitions, each, inflates, is_cancelled)?;
+        sample.parts.extend(of_topic.parts);
+        sample.failed_batches.extend(of_topic.failed_batches);
     }
-    Ok(parts)
+    Ok(sample)
 }
 
 fn records(
@@ -99,7 +135,7 @@ fn records(
     each: usize,
     inflates: bool,
     is_cancelled: &dyn Fn() -> bool,
-) -> Result<Vec<Part>, MonitorError> {
+) -> Result<Sample, MonitorError> {
     let mut open: BTreeSet<i32> = partitions.iter().map(|(partition, _)| partition.partition).collect();
     let mut slices: BTreeMap<i32, (SliceBuilder, i64)> = partitions
         .iter()
@@ -112,12 +148,19 @@ fn records(
     let deadline = Instant::now() + READ_MAX;
     let mut last_error = None;
     let mut inflated = 0;
-    while !open.is_empty() && inflated < INFLATED_MAX && Instant::now() < deadline && !is_cancelled() {
+    let mut failed_batches = BTreeSet::new();
+    // An error does not name its partition, but each of these batches keeps one from delivering more.
+    while open.len() > failed_batches.len()
+        && inflated < INFLATED_MAX
+        && Instant::now() < deadline
+        && !is_cancelled()
+    {
         match reader.poll() {
             ReaderEvent::Idle => {}
             ReaderEvent::End(partition) => drop(open.remove(&partition)),
             ReaderEvent::Disconnected(error) | ReaderEvent::Failed(error) => {
-                last_error = Some(error.to_string())
+                failed_batches.extend(reader.describe_failed_decompression(&error));
+                last_error = Some(reader.describe(&error));
             }
             ReaderEvent::Record(message) => {
                 let Some((slice, end)) = slices.get_mut(&message.partition()) else { continue };
@@ -153,5 +196,5 @@ fn records(
             last_error.unwrap_or_else(|| format!("no record arrived within {seconds} s")),
         ));
     }
-    Ok(read)
+    Ok(Sample { parts: read, failed_batches })
 }

@@ -55,14 +55,15 @@ pub(super) fn report_given_up(
         GiveUpReason::Broken(ReadInterruption::Missing { .. }) => {
             emit::write_gap(&settings.group, &place.topic)
         }
-        GiveUpReason::Broken(interruption) => {
-            let problem = format!("{interruption:?} on its queue");
+        GiveUpReason::Broken(ReadInterruption::OutOfRange(reason) | ReadInterruption::Error(reason)) => {
+            let problem = format!("its next records cannot be read: {reason}");
             let outlook = "; reading again from the stored offset";
             live.raise_stall(place.into(), StallCause::Topic, &problem, &problem, outlook);
         }
 
         GiveUpReason::Waiting { bad, .. } => report_retried_record(bad, &settings.name, live),
-        GiveUpReason::Rewound { .. }
+        GiveUpReason::Broken(ReadInterruption::Decompression { .. })
+        | GiveUpReason::Rewound { .. }
         | GiveUpReason::UnexpectedOffset { .. }
         | GiveUpReason::Stopped { .. }
         | GiveUpReason::TooManyBadRecords { .. }

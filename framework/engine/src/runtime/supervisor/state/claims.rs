@@ -34,6 +34,7 @@ impl PartitionMachine {
                 stray_offset: None,
                 intact_until: None,
                 broken_since: None,
+                read_error: None,
                 fenced_at: Vec::new(),
                 other_owner: None,
             };

@@ -4,6 +4,7 @@
 //! transactions of its own until one commits.
 
 use super::*;
+use crate::clients::kafka::decompression;
 
 /// A partition whose queue delivers errors instead of records is retried for this long without progress
 /// before it stops.
@@ -25,6 +26,7 @@ impl PartitionMachine {
         partition.attempts = partition.attempts.saturating_add(1);
         if matches!(reason, GiveUpReason::Broken(_)) {
             partition.broken_since.get_or_insert(now);
+            partition.read_error = None;
         }
 
         let then = match reason {
@@ -59,8 +61,16 @@ impl PartitionMachine {
             }
 
             // Reading was interrupted.
-            GiveUpReason::Broken(ReadInterruption::OutOfRange | ReadInterruption::Error)
-            | GiveUpReason::OtherTopicId => AfterRelease::Claim,
+            GiveUpReason::Broken(ReadInterruption::OutOfRange(reason) | ReadInterruption::Error(reason)) => {
+                partition.read_error = Some(reason);
+                AfterRelease::Claim
+            }
+            GiveUpReason::OtherTopicId => AfterRelease::Claim,
+            // `skip` is not offered, because it passes only one offset of the batch.
+            GiveUpReason::Broken(ReadInterruption::Decompression { offset, reason }) => {
+                partition.broken_since = None;
+                AfterRelease::Halt(PartitionHalt::in_place(decompression::explain(Some(offset), &reason)))
+            }
             // The next claim finds out whether any truncated records were stored. If they were only read, the
             // partition continues.
             GiveUpReason::Broken(ReadInterruption::Truncated { intact: Some(intact) }) => {
@@ -104,12 +114,15 @@ impl PartitionMachine {
             })
             .collect();
         for place in stuck {
-            let at = self.partitions.get(&place).and_then(|partition| partition.stored);
+            let partition = self.partitions.get(&place);
+            let error = partition.and_then(|partition| partition.read_error.as_ref());
+            let error = error.map(|reason| format!(" ({reason})")).unwrap_or_default();
+            let at = partition.and_then(|partition| partition.stored);
             let at = at.map_or_else(|| "its stored offset".to_owned(), |offset| format!("offset {offset}"));
             let halt = PartitionHalt::in_place(format!(
-                "nothing could be read at {at} for {} minutes: the broker returns something other than \
-                 records there, such as a corrupt batch. Try another replica as the leader. A reset to a \
-                 later offset loses the records in between",
+                "nothing could be read at {at} for {} minutes{error}: the broker returns something other \
+                 than records there, such as a corrupt batch. Try another replica as the leader. A reset to \
+                 a later offset loses the records in between",
                 NO_PROGRESS_MAX.as_secs() / 60
             ));
             self.release_then(&place, AfterRelease::Halt(halt), effects);

@@ -432,7 +432,7 @@ fn read_errors_stop_a_partition_after_ten_minutes_without_progress() {
     let broken = |claim| PartitionEvent::Gone {
         place: topic_partition(0),
         claim,
-        reason: GiveUpReason::Broken(ReadInterruption::Error),
+        reason: GiveUpReason::Broken(ReadInterruption::Error("failed CRC32C check".to_owned())),
     };
     let (mut machine, claims) = machine_with_running(2);
     machine.step(minutes(1));
@@ -453,6 +453,7 @@ fn read_errors_stop_a_partition_after_ten_minutes_without_progress() {
     let effects = machine.step(minutes(21));
     let [PartitionEffect::Halted { place: stuck, halt }] = effects.as_slice() else { panic!("{effects:?}") };
     assert!(*stuck == topic_partition(0) && halt.reason.contains("at offset 9 for 10 minutes"), "{halt:?}");
+    assert!(halt.reason.contains("(failed CRC32C check)"), "{halt:?}");
     assert_eq!(machine.step(minutes(40)), [], "the halt must be reported only once");
     assert_eq!(machine.get(&topic_partition(1)).map(AssignedPartition::metric_label), Some("running"));
 }

@@ -42,15 +42,23 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                     self.on_end_of_partition(queue, place, offset);
                 }
                 Some(QueueItem::Broken {
-                    topic, partition, out_of_range, truncated, intact, reason, ..
+                    topic,
+                    partition,
+                    out_of_range,
+                    truncated,
+                    intact,
+                    compressed_batch,
+                    reason,
+                    ..
                 }) => {
                     let place = self.batch_builder.topic_partition(&topic, partition);
-                    let interruption = match (truncated, out_of_range) {
-                        (true, _) => ReadInterruption::Truncated { intact },
-                        (false, true) => ReadInterruption::OutOfRange,
-                        (false, false) => ReadInterruption::Error,
-                    };
                     tracing::debug!(%place, reason, "the queue delivered an event instead of a record");
+                    let interruption = match compressed_batch {
+                        Some(offset) => ReadInterruption::Decompression { offset, reason },
+                        None if truncated => ReadInterruption::Truncated { intact },
+                        None if out_of_range => ReadInterruption::OutOfRange(reason),
+                        None => ReadInterruption::Error(reason),
+                    };
                     self.step(WriterEvent::Broken { place, reason: interruption });
                 }
                 Some(QueueItem::Other) => {}

@@ -89,16 +89,18 @@ pub(crate) enum WriterEvent {
     BackedOff,
 }
 
-/// Why a writer stopped accepting the records of a partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+/// Why a writer stopped accepting the records of a partition. The texts are librdkafka's reasons.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum ReadInterruption {
     /// The broker has no record at our offset. This error may belong to an earlier assignment.
-    OutOfRange,
+    OutOfRange(String),
     /// The log was truncated, so the leader epoch of our offset no longer matches. `intact` is the offset up
     /// to which the log is unchanged, if that is known.
     Truncated { intact: Option<i64> },
+    /// The batch that begins at `offset` cannot be decompressed.
+    Decompression { offset: i64, reason: String },
     /// A damaged batch or another error.
-    Error,
+    Error(String),
     /// The accepted records `from..to` are missing from the batch. This indicates a bug in oncesink.
     Missing { from: i64, to: i64 },
 }

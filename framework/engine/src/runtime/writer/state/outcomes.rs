@@ -127,7 +127,7 @@ impl WriterState {
             partition.stored = offset;
             partition.streak.pass(&claimed.part, self.bad_records_max);
             if offset == partition.next_offset {
-                broken = partition.interruption;
+                broken.clone_from(&partition.interruption);
             }
         }
 

@@ -159,7 +159,10 @@ fn records_are_accepted_only_in_order_for_held_partitions() {
     assert_eq!(writer.advance_to_end(&topic_partition(0), 10), RecordAcceptance::AlreadyRead);
     assert_eq!(writer.advance_to_end(&topic_partition(0), 12), RecordAcceptance::From(10));
 
-    writer.step(WriterEvent::Broken { place: topic_partition(0), reason: ReadInterruption::Error });
+    writer.step(WriterEvent::Broken {
+        place: topic_partition(0),
+        reason: ReadInterruption::Error(String::new()),
+    });
     assert_eq!(writer.accept_record(&topic_partition(0), 12), RecordAcceptance::Unwanted);
 }
 
@@ -168,7 +171,10 @@ fn end_of_partition_never_skips_unaccepted_records() {
     // Records from offset 3 on follow a queue error. They are not accepted, and are read again when the
     // partition returns.
     let mut broken = writer_with_records(1, 3);
-    broken.step(WriterEvent::Broken { place: topic_partition(0), reason: ReadInterruption::Error });
+    broken.step(WriterEvent::Broken {
+        place: topic_partition(0),
+        reason: ReadInterruption::Error(String::new()),
+    });
     assert_eq!(broken.accept_record(&topic_partition(0), 3), RecordAcceptance::Unwanted);
     assert_eq!(broken.advance_to_end(&topic_partition(0), 10), RecordAcceptance::Unwanted);
 
@@ -188,14 +194,14 @@ fn records_before_a_read_error_are_stored_first() {
     );
 
     let broken = |reason| WriterEvent::Broken { place: topic_partition(0), reason };
-    assert_eq!(writer.step(broken(ReadInterruption::Error)), []);
+    assert_eq!(writer.step(broken(ReadInterruption::Error(String::new()))), []);
     assert_eq!(removed_partitions(&writer.step(WriterEvent::Committed)), []);
 
     writer.step(WriterEvent::BatchClosed { parts: vec![part(0, 2, 3)] });
     let effects = writer.step(WriterEvent::Committed);
     assert_eq!(
         (stored_offsets(&effects), removed_partitions(&effects)),
-        (vec![(0, 3)], vec![(0, GiveUpReason::Broken(ReadInterruption::Error))])
+        (vec![(0, 3)], vec![(0, GiveUpReason::Broken(ReadInterruption::Error(String::new())))])
     );
 
     let (mut writer, _) = start_batch(1, 2);

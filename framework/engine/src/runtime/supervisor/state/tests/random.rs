@@ -121,7 +121,7 @@ impl SimulatedGroup {
             0 => GiveUpReason::NotMine,
             1 => GiveUpReason::TableFailed,
             2 => GiveUpReason::Contended,
-            _ => GiveUpReason::Broken(ReadInterruption::Error),
+            _ => GiveUpReason::Broken(ReadInterruption::Error(String::new())),
         };
         self.step(PartitionEvent::Gone { place: topic_partition(partition), claim, reason });
     }

@@ -286,7 +286,7 @@ proptest! {
                 9 => simulation.end_backoff(),
                 10 if choice < 6 => simulation.claim_by_other_owner(partition),
                 10 => simulation.hand_over(partition),
-                _ if choice < 3 => simulation.step(WriterEvent::Broken { place: topic_partition(partition), reason: ReadInterruption::Error }),
+                _ if choice < 3 => simulation.step(WriterEvent::Broken { place: topic_partition(partition), reason: ReadInterruption::Error(String::new()) }),
                 _ => {
                     if let Some(claim) = simulation.held.remove(&partition) {
                         simulation.step(WriterEvent::Released { place: topic_partition(partition), claim, finish: choice % 2 == 0 });
