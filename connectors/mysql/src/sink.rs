@@ -89,6 +89,10 @@ impl Database for Mysql {
         plan.truncates()
     }
 
+    fn row_count(plan: &BatchChanges) -> Option<usize> {
+        Some(plan.row_count())
+    }
+
     fn has_inferred_delete(plan: &BatchChanges) -> bool {
         plan.has_inferred_delete()
     }

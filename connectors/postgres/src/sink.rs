@@ -102,6 +102,10 @@ impl Database for Postgres {
         plan.truncates.iter().map(|(table, from)| (&**table, *from)).collect()
     }
 
+    fn row_count(plan: &EncodedBatch) -> Option<usize> {
+        Some(plan.summary.row_count())
+    }
+
     fn has_inferred_delete(plan: &EncodedBatch) -> bool {
         plan.summary.has_inferred_delete()
     }

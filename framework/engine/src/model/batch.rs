@@ -321,6 +321,7 @@ impl SliceBuilder {
 pub struct Encoded {
     value: Option<Box<dyn Any + Send + Sync>>,
     statements: Option<Vec<StatementId>>,
+    rows: Option<usize>,
     pub(super) has_record_handler: bool,
 }
 
@@ -339,6 +340,13 @@ impl Encoded {
     #[must_use]
     pub fn with_statements(self, statements: Vec<(usize, &'static str)>) -> Self {
         Self { statements: Some(statements), ..self }
+    }
+
+    /// Sets the number of rows that the batch writes or deletes, for messages.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_rows(self, rows: Option<usize>) -> Self {
+        Self { rows, ..self }
     }
 }
 
@@ -506,6 +514,11 @@ impl Batch {
     /// Returns whether the sink calls a handler for each single record of this batch.
     pub(crate) fn has_record_handler(&self) -> bool {
         self.encoded.has_record_handler
+    }
+
+    /// Returns the number of rows of this batch, if the sink counted them when it encoded it.
+    pub(crate) fn rows(&self) -> Option<usize> {
+        self.encoded.rows
     }
 
     /// Returns the statements that write this batch, if the sink named them when it encoded it.

@@ -49,6 +49,12 @@ impl<T: Table> BatchChanges<T> {
         self.table_changes.first().is_some_and(|first| first.changes.has_inferred_delete)
     }
 
+    /// Returns the number of rows and keys that remain after merging.
+    #[doc(hidden)]
+    pub fn row_count(&self) -> usize {
+        self.table_changes.iter().map(|table_changes| table_changes.changes.all_rows.len()).sum()
+    }
+
     /// Encodes a batch. `same` lists keys that differ in their bytes but are equal for the database.
     ///
     /// # Errors

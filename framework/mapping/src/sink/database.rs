@@ -84,6 +84,12 @@ pub trait Database: Send + Sync + 'static {
         false
     }
 
+    /// Returns the number of rows that a plan writes or deletes, for messages.
+    #[doc(hidden)]
+    fn row_count(_plan: &Self::Plan) -> Option<usize> {
+        None
+    }
+
     /// Describes a foreign key whose `ON DELETE` action fires if the sink deletes a row of this table.
     #[doc(hidden)]
     async fn delete_action(_tx: &mut Self::Tx, _table: &Self::Table) -> Result<Option<String>, SinkError> {

@@ -112,7 +112,9 @@ impl<D: Database, C> TableSink<D, C> {
     /// # Errors
     /// Returns all bad records of the batch.
     pub fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
-        let encoded = Encoded::new(self.plan(batch)?);
+        let plan = self.plan(batch)?;
+        let rows = D::row_count(&plan);
+        let encoded = Encoded::new(plan).with_rows(rows);
 
         // After the database has rejected a batch, the engine retries its records in ever smaller batches. If
         // one record fails alone, the engine compares it with records that need the same kinds of statement,

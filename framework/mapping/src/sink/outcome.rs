@@ -66,7 +66,7 @@ impl<T: Table> BatchChanges<T> {
             table_changes: table_changes.collect(),
             bad_record_may_remove_rows,
             written: self.written.clone(),
-            rows: self.table_changes.iter().map(|table_changes| table_changes.changes.all_rows.len()).sum(),
+            rows: self.row_count(),
             has_multi_step_record: self
                 .table_changes
                 .iter()
@@ -80,6 +80,12 @@ impl<T: Table> BatchSummary<T> {
     #[doc(hidden)]
     pub fn has_inferred_delete(&self) -> bool {
         self.has_inferred_delete
+    }
+
+    /// See [`BatchChanges::row_count`].
+    #[doc(hidden)]
+    pub fn row_count(&self) -> usize {
+        self.rows
     }
 
     /// Returns the result of a batch whose steps have ended with `sent`. `missing` is in the order of the

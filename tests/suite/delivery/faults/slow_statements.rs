@@ -1,6 +1,9 @@
 //! Tests slow tables, and batches that exceed the statement timeout.
 
-use crate::harness::TestPipeline;
+use oncesink_test_support::eventually_within;
+use oncesink_test_support::kafka::Record;
+
+use crate::harness::{TIMEOUT, TestPipeline, row};
 
 async fn slow_down(pipeline: &TestPipeline, seconds_per_row: f64) {
     let trigger = format!(
@@ -43,4 +46,35 @@ async fn batch_that_exceeds_statement_timeout_is_split() {
     let process = pipeline.run();
     pipeline.wait_for_all_rows().await;
     assert!(process.text().contains("57014"), "a statement must have timed out: {}", process.text());
+}
+
+/// The 100 rows of the second record take 2 s, and cannot be split.
+#[tokio::test(flavor = "multi_thread")]
+async fn record_that_exceeds_timeout_alone_is_named_and_written_once_that_is_raised() {
+    let mut pipeline = TestPipeline::new("slow_record", 1).await;
+    pipeline.sink_lines = "timeout = '1 s'\non_bad_record = 'dead-letter'\ntable.rows = 'value.rows'".into();
+    slow_down(&pipeline, 0.02).await;
+
+    let records = [0..1, 1..101].map(|seqs| {
+        let rows = Vec::from_iter(seqs.map(|seq| row(0, seq))).join(",");
+        Record::to(0).value(format!("{{\"rows\":[{rows}]}}"))
+    });
+    pipeline.kafka.produce(&pipeline.topic, records).await;
+    pipeline.add_produced(101);
+
+    let process = pipeline.run();
+    let record = format!("the record at offset 1 of {}/0, which has 100 rows,", pipeline.topic);
+    let is_named = |text: &String| text.contains(&record) && text.contains("option timeout, which is 1 s");
+    eventually_within(TIMEOUT, async || process.text(), is_named).await;
+    let status = eventually_within(TIMEOUT, async || pipeline.cli("status").await.out, is_named).await;
+    assert!(status.contains("blocked"), "{status}");
+
+    process.terminate();
+    process.wait_exit(TIMEOUT).await;
+    assert_eq!((pipeline.count().await, pipeline.stored_offset(0).await), (1, 1));
+
+    pipeline.sink_lines = pipeline.sink_lines.replace("1 s", "30 s");
+    pipeline.run_until_end().await;
+    pipeline.assert_exactly_once().await;
+    assert_eq!(pipeline.schema.count("oncesink_dead_letters").await, 0);
 }

@@ -18,6 +18,7 @@
 mod attempts;
 mod counting;
 mod ends;
+mod outage;
 mod outcome;
 mod records;
 mod sizing;
@@ -35,6 +36,7 @@ use tokio::task::{JoinError, JoinHandle, JoinSet};
 use uuid::Uuid;
 
 use self::ends::EndLookup;
+use self::outage::DatabaseOutage;
 use self::thread::SharedInstant;
 pub(crate) use self::thread::{WriterHandle, start};
 use crate::clients::kafka::{ClaimNumber, ConsumerTopicIds, ExpectedTopicId, Monitor, WriterQueueReader};
@@ -42,7 +44,7 @@ use crate::clients::schemas::{AwaitedSchemas, POLL_EVERY, Schemas};
 use crate::model::accounting::TopicCounts;
 use crate::model::batch::{Batch, Part};
 use crate::model::custom_sink::AfterCommitQueue;
-use crate::model::error::{Class, Failure};
+use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
 use crate::model::settings::{BadRecordsMax, BatchLimits, OnBadRecord};
 use crate::model::sink::Sink;
@@ -166,20 +168,6 @@ pub(crate) struct WriterSettings {
     pub(crate) schemas: Schemas,
     /// Asks a leader for its epoch.
     pub(crate) monitor: Monitor,
-}
-
-/// What distinguishes one database failure from another in the log.
-#[derive(PartialEq)]
-struct FailureKind {
-    class: Class,
-    is_denied: bool,
-    sql_state: Option<String>,
-}
-
-/// A series of database failures without a commit between them.
-struct DatabaseOutage {
-    since: Instant,
-    logged_kinds: Vec<FailureKind>,
 }
 
 /// The batch of a commit in doubt. It goes into the metrics if it turns out to have committed.

@@ -98,7 +98,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
                 self.step(WriterEvent::Settled { verdicts });
             }
             Ok(Err(failure)) => {
-                self.report_database_down(&failure);
+                self.report_database_down(&failure, None);
                 self.step(WriterEvent::SettleFailed);
             }
             Err(error) => {

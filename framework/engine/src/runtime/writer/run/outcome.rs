@@ -16,7 +16,8 @@ use std::time::Instant;
 
 use tokio::task::JoinError;
 
-use super::{DatabaseOutage, FailureKind, InDoubtBatch, WriterLoop, WriterMessage};
+use super::outage::{DatabaseOutage, SlowRecord};
+use super::{InDoubtBatch, WriterLoop, WriterMessage};
 use crate::model::batch::Batch;
 use crate::model::commit_refusal::CommitRefusal;
 use crate::model::error::{BadRecord, Class, DataError, Failure, FailureCause, Reason};
@@ -64,19 +65,25 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
         self.adapt_size(&outcome, &batch, &attempt.took);
         self.count_outcome(&outcome, &batch, &attempt.took);
-        self.pass_outcome_on(outcome, batch);
+        let slow_record = SlowRecord::of(&outcome, &batch, &attempt.took);
+        self.pass_outcome_on(outcome, batch, slow_record);
     }
 
     /// Passes an outcome to the state machine.
-    fn pass_outcome_on(&mut self, outcome: TransactionOutcome, batch: Batch) {
+    fn pass_outcome_on(
+        &mut self,
+        outcome: TransactionOutcome,
+        batch: Batch,
+        slow_record: Option<SlowRecord>,
+    ) {
         let event = match outcome {
             TransactionOutcome::Committed(_) => WriterEvent::Committed,
             TransactionOutcome::NotMine(matched) => WriterEvent::NotMine { matched },
             TransactionOutcome::Contended(locked) => WriterEvent::Contended { locked },
             TransactionOutcome::DeadLetterTooLarge(records) => WriterEvent::DeadLetterTooLarge { records },
             TransactionOutcome::Withdrawn => WriterEvent::Withdrawn,
-            TransactionOutcome::DuplicateId => self.event_for_rollback(inbox::duplicate_id_failure()),
-            TransactionOutcome::RolledBack(failure) => self.event_for_rollback(failure),
+            TransactionOutcome::DuplicateId => self.event_for_rollback(inbox::duplicate_id_failure(), None),
+            TransactionOutcome::RolledBack(failure) => self.event_for_rollback(failure, slow_record),
             TransactionOutcome::SchemasMissing => return self.wait_for_schemas(),
             TransactionOutcome::InDoubt(failure, topic_counts) => {
                 tracing::warn!(
@@ -164,7 +171,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     }
 
     /// Counts and logs a failure that has rolled a transaction back, and returns its event.
-    fn event_for_rollback(&mut self, failure: Failure) -> WriterEvent {
+    fn event_for_rollback(&mut self, failure: Failure, slow_record: Option<SlowRecord>) -> WriterEvent {
         let class = failure.class;
         if class != Class::Fatal {
             emit::retry(&self.settings.group, class);
@@ -193,7 +200,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             }
             Class::SickObject | Class::StaleCatalog => self.event_for_object_failure(&failure),
             Class::Transient | Class::WrongServer | Class::Timeout => {
-                self.report_database_down(&failure);
+                self.report_database_down(&failure, slow_record);
                 WriterEvent::RolledBack { class }
             }
         }
@@ -233,37 +240,28 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         if is_locked { WriterEvent::LockTimeout } else { WriterEvent::RolledBack { class } }
     }
 
-    /// Logs and reports a database failure once per kind, not once per attempt. A different response from the
-    /// server is a new kind, because an outage can turn into denied access, which an operator must fix.
-    pub(super) fn report_database_down(&mut self, failure: &Failure) {
+    /// Logs and reports a database failure once per kind, not once per attempt.
+    pub(super) fn report_database_down(&mut self, failure: &Failure, slow_record: Option<SlowRecord>) {
         // The time that a handler has allowed for retrying a record starts again after a real outage.
         if !self.store.is_conflict(failure) {
             self.settings.retry_waits.forget_all();
         }
 
-        let kind = FailureKind {
-            class: failure.class,
-            is_denied: failure.refused,
-            sql_state: failure.sql_state.clone(),
-        };
-        let outage = self
-            .database_outage
-            .get_or_insert_with(|| DatabaseOutage { since: Instant::now(), logged_kinds: Vec::new() });
-        if !outage.logged_kinds.contains(&kind) {
-            tracing::warn!(class = failure.class.label(), "{failure}; rolled back, trying again");
-            outage.logged_kinds.push(kind);
-            self.send_message(WriterMessage::DatabaseDown(failure.to_string()));
+        let outage = self.database_outage.get_or_insert_with(DatabaseOutage::begin);
+        if let Some(message) = outage.note(failure, slow_record, self.settings.timeout) {
+            tracing::warn!(class = failure.class.label(), "{message}; rolled back, trying again");
+            self.send_message(WriterMessage::DatabaseDown(message));
         }
     }
 
     /// Logs and reports the end of an outage, if there was one.
     pub(super) fn report_database_up(&mut self) {
-        if let Some(DatabaseOutage { since, logged_kinds }) = self.database_outage.take() {
+        if let Some(outage) = self.database_outage.take() {
             self.send_message(WriterMessage::DatabaseUp);
             tracing::info!(
-                class = logged_kinds.last().map(|kind| kind.class.label()),
+                class = outage.last_class().map(Class::label),
                 "committing again after {:.1} s",
-                since.elapsed().as_secs_f64()
+                outage.since.elapsed().as_secs_f64()
             );
         }
     }
