@@ -1,4 +1,5 @@
-//! More than 100,000 headers cannot be read. They stop a sink that reads, forwards or saves them, and no other.
+//! More than 100,000 headers cannot be read. They stop a sink that reads, forwards or saves them, and no
+//! other.
 
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Process;

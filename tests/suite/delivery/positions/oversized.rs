@@ -1,6 +1,6 @@
 //! A record that exceeds the client's size limit stops only its partition, and the log names the limit and
-//! its option. With a higher limit, every record is read. The same holds for a zstd batch that exceeds the limit
-//! only when it is decompressed.
+//! its option. With a higher limit, every record is read. The same holds for a zstd batch that exceeds the
+//! limit only when it is decompressed.
 
 use std::time::Duration;
 
@@ -53,8 +53,8 @@ async fn oversized_record_stops_partition_until_limit_is_raised() {
     shut_down(process).await;
 }
 
-/// Produces ten records to both partitions. Partition 1 then gets a zstd batch that expands beyond the limit, and
-/// ten more records.
+/// Produces ten records to both partitions. Partition 1 then gets a zstd batch that expands beyond the limit,
+/// and ten more records.
 async fn pipeline_with_large_zstd_batch(name: &str) -> TestPipeline {
     let mut pipeline = TestPipeline::new(name, 2).await;
     pipeline.kafka_lines = SIZE_LIMITS.to_owned();

@@ -2,11 +2,11 @@
 
 use super::ErrorCode;
 
-/// librdkafka triples its buffer for zstd until the batch fits, and gives up once it exceeds this property. It
-/// reports that like corrupt data.
-const ADVICE: &str = "For zstd, raise receive.message.max.bytes in [kafka] to three times the decompressed size \
-                      of the batch, and restart. If the batch is corrupt, reset the partition to an offset after \
-                      it, which loses its records";
+/// librdkafka triples its buffer for zstd until the batch fits, and gives up once it exceeds this property.
+/// It reports that like corrupt data.
+const ADVICE: &str = "For zstd, raise receive.message.max.bytes in [kafka] to three times the decompressed \
+                      size of the batch, and restart. If the batch is corrupt, reset the partition to an \
+                      offset after it, which loses its records";
 
 /// Returns whether an error says that a batch cannot be decompressed, however often it is read again.
 pub(crate) fn has_failed(code: ErrorCode, reason: &str) -> bool {

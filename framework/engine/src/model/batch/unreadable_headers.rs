@@ -70,8 +70,8 @@ impl<'a> Record<'a> {
         }
     }
 
-    /// Returns the headers, or `None` if they cannot be read. Unlike [`Record::headers`], this never stops the
-    /// partition, so it is only for uses that decide no row.
+    /// Returns the headers, or `None` if they cannot be read. Unlike [`Record::headers`], this never stops
+    /// the partition, so it is only for uses that decide no row.
     #[doc(hidden)]
     #[inline]
     pub fn readable_headers(&self) -> Option<Headers<'a>> {

@@ -475,8 +475,8 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     }
 }
 
-/// Replaces the result of a write that has taken unreadable headers for absent ones. A fatal failure and a lost
-/// session are kept, because they need their own handling. The next encoding then reports the headers.
+/// Replaces the result of a write that has taken unreadable headers for absent ones. A fatal failure and a
+/// lost session are kept, because they need their own handling. The next encoding then reports the headers.
 fn with_header_errors(result: Result<Written, SinkError>, batch: &Batch) -> Result<Written, SinkError> {
     let header_errors = batch.header_errors();
     match &result {

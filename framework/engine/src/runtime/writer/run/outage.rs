@@ -54,9 +54,9 @@ impl SlowRecord {
             None => String::new(),
         };
         format!(
-            "the record at offset {} of {}{rows} repeatedly times out in a transaction of its own ({failure}). \
-             Raise the option timeout, which is {}, and any shorter limit of the database, or make the table \
-             faster",
+            "the record at offset {} of {}{rows} repeatedly times out in a transaction of its own \
+             ({failure}). Raise the option timeout, which is {}, and any shorter limit of the database, or \
+             make the table faster",
             self.offset,
             self.place,
             show_duration(timeout)
