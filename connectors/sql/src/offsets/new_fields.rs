@@ -13,7 +13,7 @@ use oncesink_engine::internal::store::events::{Event, EventKind};
 use oncesink_engine::internal::store::pauses::PauseScope;
 use oncesink_engine::internal::unknown_fields::{FieldNames, RecentField, TopicField};
 
-use super::events::{EventQuery, IdRange, LoggedEvent, write_event};
+use super::events::{EventQuery, LoggedEvent, write_event};
 use super::{SqlStore, SqlTransaction};
 
 /// It is short, because the transaction occupies a connection that the writers may need.
@@ -56,15 +56,9 @@ fn unrecorded(fields: &[TopicField], events: Vec<LoggedEvent>) -> Vec<TopicField
     fields.iter().filter(|(_, field)| names.insert(field)).cloned().collect()
 }
 
-/// Adds the events in a range of IDs to the new fields of each consumer group, and removes the fields that
-/// are no longer recent.
-pub(super) async fn update_recent(
-    transaction: &mut impl SqlTransaction,
-    group: Option<&str>,
-    ids: IdRange,
-    by_group: &mut BTreeMap<String, Vec<RecentField>>,
-) -> Result<(), Failure> {
-    for logged in EventQuery::of(&[EventKind::NewField]).group(group).ids(ids).read(transaction).await? {
+/// Adds events to the new fields of their consumer groups, and removes the fields that are no longer recent.
+pub(super) fn update_recent(events: Vec<LoggedEvent>, by_group: &mut BTreeMap<String, Vec<RecentField>>) {
+    for logged in events {
         if let Event::NewField(new) = logged.event {
             let field = RecentField { at_ms: logged.at, topic: logged.place.topic.to_string(), new };
             by_group.entry(logged.group).or_default().push(field);
@@ -75,5 +69,4 @@ pub(super) async fn update_recent(
     for fields in by_group.values_mut() {
         fields.retain(|field| field.at_ms > now_ms - RecentField::DAYS * DAY_MS);
     }
-    Ok(())
 }

@@ -17,7 +17,7 @@ use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::{Class, Failure, TopicPartition};
 use uuid::Uuid;
 
-use super::events::{EventQuery, IdRange, write_moves};
+use super::events::{EventQuery, LoggedEvent, write_moves};
 use super::operator::LOCK_TIMEOUT;
 use super::rows::list;
 use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
@@ -199,19 +199,16 @@ pub(super) async fn pauses<S: SqlStore>(
     transaction: &mut S::Transaction,
 ) -> Result<Pauses, Failure> {
     let mut groups = BTreeMap::new();
-    add_pauses(transaction, Some(store.group()), IdRange::ALL, &mut groups).await?;
+    add_pauses(EventQuery::of(&PAUSE_KINDS).group(store.group()).read(transaction).await?, &mut groups);
     Ok(groups.into_values().next().unwrap_or_default())
 }
 
-/// Applies a range of events to the pauses of one consumer group, or of all groups.
-pub(super) async fn add_pauses(
-    transaction: &mut impl SqlTransaction,
-    group: Option<&str>,
-    ids: IdRange,
-    groups: &mut BTreeMap<String, Pauses>,
-) -> Result<(), Failure> {
-    let query = EventQuery::of(&[EventKind::Paused, EventKind::Resumed]).group(group).ids(ids);
-    for logged in query.read(transaction).await? {
+/// The kinds of the events that begin and end pauses.
+pub(super) const PAUSE_KINDS: [EventKind; 2] = [EventKind::Paused, EventKind::Resumed];
+
+/// Applies events of those kinds to the pauses of their consumer groups.
+pub(super) fn add_pauses(events: Vec<LoggedEvent>, groups: &mut BTreeMap<String, Pauses>) {
+    for logged in events {
         let is_pause = logged.event.kind() == EventKind::Paused;
         // A pause with an offset is that of a single row, and is stored in the row.
         if is_pause && logged.old_offset.is_some() {
@@ -220,7 +217,6 @@ pub(super) async fn add_pauses(
         let reason = is_pause.then(|| stored_reason(&logged.who, &logged.event.reason()));
         groups.entry(logged.group).or_default().set(&PauseScope::from_stored(logged.place), reason);
     }
-    Ok(())
 }
 
 /// Groups new rows, given as partition and offset, by the reason of the pause that applies to them.

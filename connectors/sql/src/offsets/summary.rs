@@ -10,11 +10,12 @@ use std::time::{Duration, Instant};
 
 use oncesink_engine::internal::observer::EVENTS;
 use oncesink_engine::internal::store::controls::StoredEvent;
+use oncesink_engine::internal::store::events::EventKind;
 use oncesink_engine::internal::store::pauses::Pauses;
 use oncesink_engine::internal::unknown_fields::RecentField;
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::events::{self, IdRange};
+use super::events::{self, EventQuery, IdRange};
 use super::{QueryParameter, ResultRow, SqlTransaction, new_fields, pause};
 
 /// Each poll reads this many of the latest events, because an event can commit after one with a higher ID.
@@ -128,8 +129,13 @@ impl EventSummary {
         let ids = IdRange { after: self.last_id, through: last_id };
         self.last_id = last_id;
 
-        pause::add_pauses(transaction, group, ids, &mut self.pauses).await?;
-        new_fields::update_recent(transaction, group, ids, &mut self.new_fields).await?;
+        // Pauses and new fields share a query, because each query scans the whole range.
+        let kinds = Vec::from_iter(pause::PAUSE_KINDS.into_iter().chain([EventKind::NewField]));
+        let found = EventQuery::of(&kinds).group(group).ids(ids).read(transaction).await?;
+        let (fields, pauses): (Vec<_>, Vec<_>) =
+            found.into_iter().partition(|logged| logged.event.kind() == EventKind::NewField);
+        pause::add_pauses(pauses, &mut self.pauses);
+        new_fields::update_recent(fields, &mut self.new_fields);
 
         for logged in events::failed_claims(transaction, group, ids).await? {
             self.blocked.insert((logged.group.clone(), logged.place.clone()), logged);

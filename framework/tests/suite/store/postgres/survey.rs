@@ -58,7 +58,7 @@ async fn twenty_polls_read_a_long_history_about_once() {
     }
     drop(store);
 
-    // The events are read once for the pauses, and once for the failed claims.
+    // The events are read once for the pauses and new fields, and once for the failed claims.
     for (table, reads) in [("oncesink_dead_letters", 100_000..150_000), ("oncesink_events", 190_000..350_000)]
     {
         let statistics = || TableStatistics::after_writes(fixture.schema.url(), table, 0);
