@@ -291,29 +291,30 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         store.rollback(tx).await;
 
         let targets = Vec::from_iter(topics.iter().map(|topic| (Arc::clone(topic), opened.target(topic))));
-        let sharing = if K::IS_BUILT_IN { store.session_sharing() } else { SessionSharing::Writer };
+        let sharing =
+            if K::PROVENANCE.is_built_in() { store.session_sharing() } else { SessionSharing::Writer };
 
         let is_handler = self.config.is_some();
         let does_harm = |topic: &Arc<str>| {
-            opened.can_duplicate(topic)
-                || opened.target_tables(topic).iter().any(|table| table.repeats_triggers)
+            opened.built_in().can_duplicate(topic)
+                || opened.built_in().target_tables(topic).iter().any(|table| table.repeats_triggers)
         };
         let repetition = if is_handler || topics.iter().any(does_harm) {
             Repetition::Harmful
-        } else if K::IS_BUILT_IN {
+        } else if K::PROVENANCE.is_built_in() {
             Repetition::Harmless
         } else {
             Repetition::Unknown
         };
 
         Ok(InspectedTargets {
-            keys: topics.iter().flat_map(|topic| opened.table_keys(topic)).collect(),
-            warnings: table_diagnostics(&opened, &targets),
-            needs_time_zone: topics.iter().any(|topic| opened.hazards(topic).needs_time_zone),
+            keys: topics.iter().flat_map(|topic| opened.built_in().table_keys(topic)).collect(),
+            warnings: table_diagnostics(opened.built_in(), &targets),
+            needs_time_zone: topics.iter().any(|topic| opened.built_in().hazards(topic).needs_time_zone),
             targets,
             sharing,
             repetition,
-            infers_rows: is_handler || topics.iter().any(|topic| opened.infers_rows(topic)),
+            infers_rows: is_handler || topics.iter().any(|topic| opened.built_in().infers_rows(topic)),
         })
     }
 
@@ -339,12 +340,12 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         topic: &str,
         who: &str,
     ) -> Result<Vec<String>, SinkError> {
-        if !K::IS_BUILT_IN || sink.target.lacks_connector() {
+        if !K::PROVENANCE.is_built_in() || sink.target.lacks_connector() {
             return Ok(Vec::new());
         }
 
         let (store, mut tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
-        let names = opened.refired_triggers(&mut tx, topic).await;
+        let names = opened.built_in().refired_triggers(&mut tx, topic).await;
         store.rollback(tx).await;
         names
     }
@@ -355,7 +356,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         }
 
         let (store, mut tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
-        let answer = opened.can_start_over(&mut tx, topic).await;
+        let answer = opened.built_in().can_start_over(&mut tx, topic).await;
         store.rollback(tx).await;
         answer
     }
@@ -366,7 +367,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         }
 
         let (store, mut tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
-        let answer = opened.is_known_empty(&mut tx, topic).await;
+        let answer = opened.built_in().is_known_empty(&mut tx, topic).await;
         store.rollback(tx).await;
         answer
     }
@@ -382,7 +383,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         store.rollback(tx).await;
 
         // A changed key affects which records are bad. The startup checks report a failure of this call.
-        let _ = check_keys(&store, &opened, &BTreeSet::from([topic.to_owned()])).await;
+        let _ = check_keys(&store, opened.built_in(), &BTreeSet::from([topic.to_owned()])).await;
 
         sink.schemas.answer(&sampled.records, || previewed::<S, K>(&opened, sink, topic, sampled)).await?
     }

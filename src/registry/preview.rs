@@ -66,7 +66,7 @@ pub(super) fn previewed<S: OperableStore, K: Sink<S>>(
         managed,
         alteration_warnings: alterations
             .iter()
-            .filter_map(|one| Some(opened.alteration_warning(one)?.to_string()))
+            .filter_map(|one| Some(opened.built_in().alteration_warning(one)?.to_string()))
             .collect(),
         alterations,
         target: opened.target(topic),

@@ -122,7 +122,7 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
     }
 
     async fn group_identities(&self) -> Result<Vec<StoredIdentity>, Failure> {
-        self.store.group_identities().await
+        oncesink::internal::store::group_identities(&self.store).await
     }
 
     async fn override_offsets(

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink_engine::entries::{EntryStore, EntryTx};
+use oncesink_engine::internal::sink::{BuiltInSink, Provenance, SinkFacts};
 use oncesink_engine::{
     Account, Batch, Encoded, Failure, MappingSummary, Preview, Record, Sink, SinkError, Statements, Touches,
     Written,
@@ -90,7 +91,7 @@ impl RedisSink {
 #[async_trait]
 impl Sink<EntryStore<Redis>> for RedisSink {
     const KIND: &'static str = "redis";
-    const IS_BUILT_IN: bool = true;
+    const PROVENANCE: Provenance = Provenance::BuiltIn;
     const STATEMENTS: Statements = Statements::Known;
     type Config = RedisConfig;
 
@@ -112,15 +113,6 @@ impl Sink<EntryStore<Redis>> for RedisSink {
             }
         }
         Ok(false)
-    }
-
-    /// Keys that are only set do not count, because a refill gives them their values again.
-    async fn is_known_empty(&self, tx: &mut EntryTx<Redis>, topic: &str) -> Result<bool, SinkError> {
-        Ok(!self.holds_rows(tx, topic).await?)
-    }
-
-    fn can_duplicate(&self, topic: &str) -> bool {
-        self.mappings(topic).iter().any(|mapping| mapping.command.accumulates())
     }
 
     fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError> {
@@ -176,18 +168,8 @@ impl Sink<EntryStore<Redis>> for RedisSink {
         Touches::of_rows(overwritten, added_to, false)
     }
 
-    fn letter_touches(&self, letter: &Record<'_>) -> Touches {
-        match self.touches(letter) {
-            Touches::Unknown => Touches::Unreadable(None),
-            touches => touches,
-        }
-    }
-
-    fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
-        self.extractor.has_key_only_in_value(record, |section| {
-            let OperationMapping { key, member, .. } = &self.mappings(record.topic())[section];
-            key.placeholders.iter().chain(&member.placeholders).map(|placeholder| placeholder.value).collect()
-        })
+    fn built_in(&self) -> &dyn BuiltInSink<EntryTx<Redis>> {
+        self
     }
 
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
@@ -196,6 +178,34 @@ impl Sink<EntryStore<Redis>> for RedisSink {
 
     async fn write(&self, tx: &mut EntryTx<Redis>, batch: &Batch) -> Result<Written, SinkError> {
         self.add_batch(tx, batch)
+    }
+}
+
+impl SinkFacts for RedisSink {
+    fn can_duplicate(&self, topic: &str) -> bool {
+        self.mappings(topic).iter().any(|mapping| mapping.command.accumulates())
+    }
+
+    fn letter_touches(&self, letter: &Record<'_>) -> Option<Touches> {
+        Some(match self.touches(letter) {
+            Touches::Unknown => Touches::Unreadable(None),
+            touches => touches,
+        })
+    }
+
+    fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
+        self.extractor.has_key_only_in_value(record, |section| {
+            let OperationMapping { key, member, .. } = &self.mappings(record.topic())[section];
+            key.placeholders.iter().chain(&member.placeholders).map(|placeholder| placeholder.value).collect()
+        })
+    }
+}
+
+#[async_trait]
+impl BuiltInSink<EntryTx<Redis>> for RedisSink {
+    /// Keys that are only set do not count, because a refill gives them their values again.
+    async fn is_known_empty(&self, tx: &mut EntryTx<Redis>, topic: &str) -> Result<bool, SinkError> {
+        Ok(!self.holds_rows(tx, topic).await?)
     }
 }
 

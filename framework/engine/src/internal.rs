@@ -18,6 +18,7 @@ pub use crate::util::{manual, names, path};
 
 /// The parts of a writer that the conformance kit runs.
 pub mod attempt {
+    pub use crate::runtime::erased::{ErasedConfig, ErasedConnector, ErasedHandle, ErasedStore, OpenSink};
     pub use crate::runtime::writer::{
         CommitGate, DedupeState, EndedAttempt, PhaseDurations, SinkConnection, TransactionOutcome,
         WriteAttempt, open_on,
@@ -105,11 +106,15 @@ pub mod schemas {
     pub use crate::clients::schemas::comments::without_comments;
 }
 
+pub mod sink {
+    pub use crate::model::sink::{BuiltInSink, ConnectorFacts, Provenance, SinkFacts, TransactionKind};
+}
+
 pub mod store {
-    pub use crate::model::store::begin_for;
     pub use crate::model::store::budget::{
         ConnectionBudget, ConnectionDemand, ConnectionGroup, ConnectionLimit, ServerCapacity, SessionSharing,
     };
+    pub use crate::model::store::built_in::{BuiltInStore, apply_settings, group_identities, note_epochs};
     pub use crate::model::store::cluster_id::is_same_cluster;
     pub use crate::model::store::leader_epochs::{EpochChange, LeaderEpochs};
     pub use crate::model::store::operator_rules::{

@@ -16,6 +16,7 @@ use std::time::Instant;
 
 use async_trait::async_trait;
 use oncesink_engine::internal::custom_sink::{self, AfterCommit};
+use oncesink_engine::internal::sink::Provenance;
 use oncesink_engine::{Batch, Encoded, Failure, Isolation, Part, Sink, SinkError, Written};
 use serde::{Deserialize, Deserializer};
 
@@ -110,8 +111,7 @@ impl<D: HandlerDatabase> HandlerSink<D> {
 #[async_trait]
 impl<D: HandlerDatabase> Sink<D> for HandlerSink<D> {
     const KIND: &'static str = KIND;
-    // `TopicHandler::call` applies the time limit and catches panics for each call.
-    const NEEDS_SUPERVISOR: bool = false;
+    const PROVENANCE: Provenance = Provenance::Handler;
     type Config = Self;
 
     async fn open(config: Self, topics: &[String], _: &mut D::Tx) -> Result<Self, SinkError> {

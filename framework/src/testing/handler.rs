@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use oncesink_engine::internal::custom_sink::{AfterCommitQueue, classify_guard_failure, is_not_ready};
-use oncesink_engine::internal::store::begin_for;
+use oncesink_engine::internal::sink::TransactionKind;
 use oncesink_engine::relay::OUTBOX;
 use oncesink_engine::schemas::Schemas;
 use oncesink_engine::{
@@ -133,7 +133,7 @@ impl<D: HandlerDatabase> HandlerTest<D> {
         let records = Vec::from_iter(batch.records());
         let decode = || (records[0].decode_key::<serde::de::IgnoredAny>().is_ok(), self.sink.encode(&batch));
         self.schemas.answer(&records, decode).await?.1?;
-        let mut tx = begin_for(&self.store, &self.sink, self.store.connect().await?).await?;
+        let mut tx = TransactionKind::of(&self.sink).begin(&self.store, self.store.connect().await?).await?;
         let written = async {
             self.sink.write(&mut tx, &batch).await?;
             Ok(self

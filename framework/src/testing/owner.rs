@@ -1,7 +1,8 @@
 //! Simulates a process that owns partitions. It has a store, a connection with its sink, and the fences and
 //! offsets that it last saw.
 //!
-//! Invariant: it writes only through [`WriteAttempt`], the same code that a production writer runs.
+//! Invariant: it writes only through an [`ErasedConnector`] and a [`WriteAttempt`], as a production writer
+//! does. A custom sink therefore has its time limit and its checks.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
@@ -10,14 +11,16 @@ use std::time::{Duration, Instant};
 
 use oncesink_engine::config::OnBadRecord;
 use oncesink_engine::internal::attempt::{
-    CommitGate, EndedAttempt, PhaseDurations, SinkConnection, TransactionOutcome, WriteAttempt,
+    CommitGate, EndedAttempt, ErasedConnector, PhaseDurations, SinkConnection, TransactionOutcome,
+    WriteAttempt,
 };
+use oncesink_engine::internal::custom_sink::DEFAULT_TIMEOUT;
 use oncesink_engine::store::{Claim, Fence, Identity, Settled, Step, Store, Wanted};
-use oncesink_engine::{BadRecord, Batch, Class, Failure, Part, Reason, Sink, TopicPartition};
+use oncesink_engine::{BadRecord, Batch, Class, ConfigSource, Failure, Part, Reason, Sink, TopicPartition};
 use uuid::Uuid;
 
 use super::report::ScenarioFailure;
-use super::scripted::{Breakpoint, FaultScript, ScriptedConfig, ScriptedSink, ScriptedStore};
+use super::scripted::{Breakpoint, FaultScript, ScriptedStore};
 use super::subject::topic;
 
 /// The timeout for a single call. A connector that takes longer on the kit's batches is considered to hang.
@@ -26,17 +29,16 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(40);
 pub(crate) const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 
-type ConfigFactory<C> = Arc<dyn Fn() -> Result<C, Failure> + Send + Sync>;
-pub(crate) type FinishedAttempt<S, K> = EndedAttempt<ScriptedStore<S>, ScriptedSink<K>>;
-pub(crate) type AttemptFuture<S, K> = Pin<Box<dyn Future<Output = FinishedAttempt<S, K>> + Send>>;
+pub(crate) type AttemptFuture = Pin<Box<dyn Future<Output = EndedAttempt> + Send>>;
 
-pub(crate) struct SimulatedOwner<S: Store, K: Sink<S>> {
+pub(crate) struct SimulatedOwner<S> {
     pub(crate) store: Arc<ScriptedStore<S>>,
     pub(crate) script: Arc<FaultScript>,
     identity: Identity,
     topic: Arc<str>,
-    config: ConfigFactory<K::Config>,
-    connection: Option<SinkConnection<ScriptedStore<S>, ScriptedSink<K>>>,
+    connector: ErasedConnector,
+    is_built_in: bool,
+    connection: Option<SinkConnection>,
     held: BTreeMap<i32, (Fence, i64)>,
     reread: bool,
     attempts: u64,
@@ -44,21 +46,22 @@ pub(crate) struct SimulatedOwner<S: Store, K: Sink<S>> {
     pub(crate) policy: OnBadRecord,
 }
 
-impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
-    pub(crate) fn new(
+impl<S: Store> SimulatedOwner<S> {
+    pub(crate) fn new<K: Sink<S>>(
         store: S,
         identity: Identity,
         topic: Arc<str>,
-        config: ConfigFactory<K::Config>,
+        config: ConfigSource<K::Config>,
     ) -> Self {
         let script = Arc::new(FaultScript::default());
         let store = Arc::new(ScriptedStore { inner: store, script: Arc::clone(&script) });
         Self {
+            connector: ErasedConnector::new::<S, K>(Arc::clone(&store), config, DEFAULT_TIMEOUT),
+            is_built_in: K::PROVENANCE.is_built_in(),
             store,
             script,
             identity,
             topic,
-            config,
             connection: None,
             held: BTreeMap::new(),
             reread: false,
@@ -137,12 +140,12 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
     }
 
     /// Builds the future of the transaction that a writer would run for these parts, without starting it.
-    pub(crate) fn build_attempt(&mut self, parts: Vec<Part>) -> AttemptFuture<S, K> {
+    pub(crate) fn build_attempt(&mut self, parts: Vec<Part>) -> AttemptFuture {
         self.attempts += 1;
-        let (config, script) = (Arc::clone(&self.config), Arc::clone(&self.script));
-        let attempt = WriteAttempt::<ScriptedStore<S>, ScriptedSink<K>> {
-            store: Arc::clone(&self.store),
-            config: Arc::new(move || Ok(ScriptedConfig { config: config()?, script: Arc::clone(&script) })),
+        let ErasedConnector { store, config } = self.connector.clone();
+        let attempt = WriteAttempt {
+            store,
+            config,
             steps: self.steps(&parts),
             batch: Batch::new(parts),
             gate: Arc::new(CommitGate::default()),
@@ -161,7 +164,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
     /// Takes back the connection from a finished transaction, and returns the outcome.
     pub(crate) fn finish_attempt(
         &mut self,
-        EndedAttempt { attempt, connection, outcome }: FinishedAttempt<S, K>,
+        EndedAttempt { attempt, connection, outcome }: EndedAttempt,
     ) -> TransactionOutcome {
         self.connection = connection;
         if matches!(outcome, TransactionOutcome::Committed(_)) {
@@ -182,7 +185,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
         &mut self,
         parts: Vec<Part>,
         breakpoint: Breakpoint,
-    ) -> Result<AttemptFuture<S, K>, TransactionOutcome> {
+    ) -> Result<AttemptFuture, TransactionOutcome> {
         self.script.stop_at([breakpoint]);
         let script = Arc::clone(&self.script);
         let mut running = self.build_attempt(parts);
@@ -217,7 +220,7 @@ impl<S: Store, K: Sink<S>> SimulatedOwner<S, K> {
             match outcome {
                 TransactionOutcome::Committed(_) => {}
                 TransactionOutcome::Bad(bad) => {
-                    match split_before(&parts, &bad).filter(|_| !K::IS_BUILT_IN) {
+                    match split_before(&parts, &bad).filter(|_| !self.is_built_in) {
                         Some((earlier, rest)) => {
                             todo.push_front(rest);
                             todo.push_front(earlier);

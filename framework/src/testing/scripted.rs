@@ -1,30 +1,30 @@
-//! Wrappers for the store and the sink under test. They forward every call, and pause or inject a fault where
-//! the script asks for it.
+//! A wrapper for the store under test. It forwards every call, and pauses or injects a fault where the script
+//! asks for it.
 //!
-//! Invariant: the wrappers add only pauses and a connection that is lost around COMMIT. All other behaviour
-//! comes from the real store and connector.
+//! Invariant: the wrapper adds only pauses and a connection that is lost around COMMIT. All other behaviour
+//! comes from the real store. The sink is not wrapped, so no pause counts towards its time limit.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
+use oncesink_engine::inbox::SeenIds;
+use oncesink_engine::internal::custom_sink::TransactionProbe;
+use oncesink_engine::internal::store::BuiltInStore;
+use oncesink_engine::kafka::SharedGroupMembership;
 use oncesink_engine::store::{
-    Claim, DeadLetterLimit, EventRow, Fence, Identity, Row, Settled, Starts, Step, Store, Wanted,
+    Claim, DeadLetterLimit, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
 };
-use oncesink_engine::{
-    Batch, Class, CommitFailure, DeadLetter, Encoded, Failure, Sink, SinkError, Statements, TopicPartition,
-    Written,
-};
-use serde::{Deserialize, Deserializer};
+use oncesink_engine::tables::Tables;
+use oncesink_engine::{Class, CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
 use tokio::sync::Notify;
 use uuid::Uuid;
 
-/// A call of the store or the sink, in the order in which a transaction makes them.
+/// A call of the store, in the order in which a transaction makes them. The sink writes after `Advance`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ProtocolCall {
     Begin,
     Advance,
-    Write,
     DeadLetters,
     Guard,
     Commit,
@@ -41,13 +41,11 @@ pub(crate) enum BeforeOrAfterCall {
 pub(crate) type Breakpoint = (BeforeOrAfterCall, ProtocolCall);
 
 /// All breakpoints of a transaction, in order.
-pub(crate) const BREAKPOINTS: [Breakpoint; 12] = [
+pub(crate) const BREAKPOINTS: [Breakpoint; 10] = [
     (BeforeOrAfterCall::Before, ProtocolCall::Begin),
     (BeforeOrAfterCall::After, ProtocolCall::Begin),
     (BeforeOrAfterCall::Before, ProtocolCall::Advance),
     (BeforeOrAfterCall::After, ProtocolCall::Advance),
-    (BeforeOrAfterCall::Before, ProtocolCall::Write),
-    (BeforeOrAfterCall::After, ProtocolCall::Write),
     (BeforeOrAfterCall::Before, ProtocolCall::DeadLetters),
     (BeforeOrAfterCall::After, ProtocolCall::DeadLetters),
     (BeforeOrAfterCall::Before, ProtocolCall::Guard),
@@ -62,7 +60,6 @@ pub(crate) fn describe_breakpoint((when, point): Breakpoint) -> String {
     let point = match point {
         ProtocolCall::Begin => "begin",
         ProtocolCall::Advance => "advance",
-        ProtocolCall::Write => "write",
         ProtocolCall::DeadLetters => "dead_letters",
         ProtocolCall::Guard => "guard",
         ProtocolCall::Commit => "commit",
@@ -137,6 +134,7 @@ pub(crate) struct ScriptedStore<S> {
 }
 
 #[async_trait]
+#[deny(clippy::missing_trait_methods)]
 impl<S: Store> Store for ScriptedStore<S> {
     type Session = S::Session;
     type SessionId = S::SessionId;
@@ -288,62 +286,64 @@ impl<S: Store> Store for ScriptedStore<S> {
     ) -> Result<(), Failure> {
         self.inner.note_state(place, fence, state, reason, leader_epoch).await
     }
-}
 
-/// The connector's own options, together with the script for its sink.
-pub(crate) struct ScriptedConfig<C> {
-    pub(crate) config: C,
-    pub(crate) script: Arc<FaultScript>,
-}
-
-impl<'de, C: Deserialize<'de>> Deserialize<'de> for ScriptedConfig<C> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        C::deserialize(deserializer).map(|config| Self { config, script: Arc::default() })
-    }
-}
-
-/// Wraps the connector under test, and injects the pauses of the script around `write`.
-pub(crate) struct ScriptedSink<K> {
-    sink: K,
-    script: Arc<FaultScript>,
-}
-
-#[async_trait]
-impl<S: Store, K: Sink<S>> Sink<ScriptedStore<S>> for ScriptedSink<K> {
-    const KIND: &'static str = K::KIND;
-    const STATEMENTS: Statements = K::STATEMENTS;
-    const IS_BUILT_IN: bool = K::IS_BUILT_IN;
-    type Config = ScriptedConfig<K::Config>;
-
-    async fn open(
-        config: ScriptedConfig<K::Config>,
-        topics: &[String],
-        tx: &mut S::Tx,
-    ) -> Result<Self, SinkError> {
-        let ScriptedConfig { config, script } = config;
-        Ok(Self { sink: K::open(config, topics, tx).await?, script })
+    fn built_in(&self) -> Option<&dyn BuiltInStore> {
+        self.inner.built_in()
     }
 
-    fn statements(&self) -> Statements {
-        self.sink.statements()
+    fn seat(&self) -> Option<SharedGroupMembership> {
+        self.inner.seat()
     }
 
-    fn isolation(&self) -> crate::Isolation {
-        self.sink.isolation()
+    async fn may_begin(&self, target: &str) -> Result<(), Failure> {
+        self.inner.may_begin(target).await
     }
 
-    fn target(&self, topic: &str) -> String {
-        self.sink.target(topic)
+    fn batch_records_max(&self) -> Option<usize> {
+        self.inner.batch_records_max()
     }
 
-    fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError> {
-        self.sink.encode(batch)
+    fn probe(tx: &mut S::Tx) -> Option<&mut dyn TransactionProbe> {
+        S::probe(tx)
     }
 
-    async fn write(&self, tx: &mut S::Tx, batch: &Batch) -> Result<Written, SinkError> {
-        self.script.pass(BeforeOrAfterCall::Before, ProtocolCall::Write).await;
-        let written = self.sink.write(tx, batch).await?;
-        self.script.pass(BeforeOrAfterCall::After, ProtocolCall::Write).await;
-        Ok(written)
+    fn set_idle(&self, session: &mut S::Session) {
+        self.inner.set_idle(session);
+    }
+
+    async fn rested(&self, session: S::Session) -> Option<S::Session> {
+        self.inner.rested(session).await
+    }
+
+    fn is_conflict(&self, failure: &Failure) -> bool {
+        self.inner.is_conflict(failure)
+    }
+
+    fn seen_ids(&self) -> Option<Box<dyn SeenIds<S::Tx> + '_>> {
+        self.inner.seen_ids()
+    }
+
+    fn tables(&self) -> Option<Box<dyn Tables + '_>> {
+        self.inner.tables()
+    }
+
+    async fn state_reason(&self, place: &TopicPartition) -> Result<Option<String>, Failure> {
+        self.inner.state_reason(place).await
+    }
+
+    async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
+        self.inner.note_epoch(seen, leader_epoch).await
+    }
+
+    async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
+        self.inner.note_complete(marks).await
+    }
+
+    async fn let_go(
+        &self,
+        released: &[(TopicPartition, Fence)],
+        reason: Option<&str>,
+    ) -> Result<(), Failure> {
+        self.inner.let_go(released, reason).await
     }
 }

@@ -89,11 +89,11 @@ impl<T: Target, K: Sink<T::Store>> ConnectorUnderTest<T, K> {
     }
 
     /// Creates an owner that has its own store and no claims.
-    pub(crate) async fn owner(&self, name: &str) -> Result<SimulatedOwner<T::Store, K>, ScenarioFailure> {
+    pub(crate) async fn owner(&self, name: &str) -> Result<SimulatedOwner<T::Store>, ScenarioFailure> {
         let store = self.target.store(GROUP).await?;
         store.take_possession().await?;
         let config = Arc::clone(&self.config);
-        Ok(SimulatedOwner::new(store, identity(name), Arc::clone(&self.inputs.topic), config))
+        Ok(SimulatedOwner::new::<K>(store, identity(name), Arc::clone(&self.inputs.topic), config))
     }
 
     /// Parses the connector's own options.
@@ -106,7 +106,7 @@ impl<T: Target, K: Sink<T::Store>> ConnectorUnderTest<T, K> {
         &self,
         name: &str,
         partitions: &[i32],
-    ) -> Result<SimulatedOwner<T::Store, K>, ScenarioFailure> {
+    ) -> Result<SimulatedOwner<T::Store>, ScenarioFailure> {
         let mut owner = self.owner(name).await?;
         for partition in partitions {
             owner.claim(*partition).await?;

@@ -19,7 +19,9 @@ use oncesink::store::{Claim, Fence, Identity, Starts, Step, Store, TopicIdentity
 use oncesink::{
     BadRecord, Batch, Class, Failure, Part, Reason, Sink, SliceBuilder, TopicPartition, async_trait,
 };
-use oncesink_engine::internal::attempt::{PhaseDurations, SinkConnection, TransactionOutcome, WriteAttempt};
+use oncesink_engine::internal::attempt::{
+    ErasedConnector, PhaseDurations, SinkConnection, TransactionOutcome, WriteAttempt,
+};
 use oncesink_test_support::unique;
 
 use super::{mysql_config, postgres_config};
@@ -83,15 +85,15 @@ impl Writer {
         let group = unique("writer");
         let connector = if url.starts_with("mysql:") {
             let store = Mysql::new(mysql_config(url), &group).unwrap();
-            Claimed::<_, oncesink_mysql::TableSink<Mappings>>::boxed(store, &group, settings).await
+            Claimed::boxed::<_, oncesink_mysql::TableSink<Mappings>>(store, &group, settings).await
         } else if url.starts_with("sqlite:") {
             let store = Sqlite::new(SqliteConfig::new(url), &group).unwrap();
-            Claimed::<_, oncesink_sqlite::TableSink<Mappings>>::boxed(store, &group, settings).await
+            Claimed::boxed::<_, oncesink_sqlite::TableSink<Mappings>>(store, &group, settings).await
         } else {
             let mut config = postgres_config(url);
             config.pooler = settings.is_pooled;
             let store = Postgres::new(config, &group).unwrap();
-            Claimed::<_, oncesink_postgres::TableSink<Mappings>>::boxed(store, &group, settings).await
+            Claimed::boxed::<_, oncesink_postgres::TableSink<Mappings>>(store, &group, settings).await
         };
 
         let mut writer =
@@ -221,16 +223,18 @@ trait Connector {
 }
 
 /// A store in which all partitions are claimed.
-struct Claimed<S: Store, K> {
-    store: Arc<S>,
-    /// The table mappings as JSON.
-    mappings: String,
+struct Claimed {
+    connector: ErasedConnector,
     fences: BTreeMap<TopicPartition, Fence>,
-    connection: Option<SinkConnection<S, K>>,
+    connection: Option<SinkConnection>,
 }
 
-impl<S: Store, K: Sink<S, Config = Mappings>> Claimed<S, K> {
-    async fn boxed(store: S, group: &str, settings: &Settings<'_>) -> Box<dyn Connector> {
+impl Claimed {
+    async fn boxed<S: Store, K: Sink<S, Config = Mappings>>(
+        store: S,
+        group: &str,
+        settings: &Settings<'_>,
+    ) -> Box<dyn Connector> {
         let identity = Identity {
             group: group.into(),
             sink: "s".into(),
@@ -254,12 +258,16 @@ impl<S: Store, K: Sink<S, Config = Mappings>> Claimed<S, K> {
             other => panic!("the partition was not claimed: {other:?}"),
         });
         let mappings = toml::from_str::<serde_json::Value>(settings.mappings).unwrap().to_string();
-        Box::new(Self { store: Arc::new(store), mappings, fences: fences.collect(), connection: None })
+        let config =
+            move || serde_json::from_str(&mappings).map_err(|error| Failure::fatal(error.to_string()));
+        let connector =
+            ErasedConnector::new::<S, K>(Arc::new(store), Arc::new(config), Duration::from_secs(300));
+        Box::new(Self { connector, fences: fences.collect(), connection: None })
     }
 }
 
 #[async_trait(?Send)]
-impl<S: Store, K: Sink<S, Config = Mappings>> Connector for Claimed<S, K> {
+impl Connector for Claimed {
     async fn attempt(&mut self, batch: Batch, reread: bool) -> TransactionOutcome {
         let step = |part: &Part| Step {
             place: part.topic_partition().clone(),
@@ -267,12 +275,10 @@ impl<S: Store, K: Sink<S, Config = Mappings>> Connector for Claimed<S, K> {
             interval: part.interval(),
             end: part.end(),
         };
-        let mappings = self.mappings.clone();
-        let config =
-            move || serde_json::from_str(&mappings).map_err(|error| Failure::fatal(error.to_string()));
-        let attempt = WriteAttempt::<S, K> {
-            store: Arc::clone(&self.store),
-            config: Arc::new(config),
+        let ErasedConnector { store, config } = self.connector.clone();
+        let attempt = WriteAttempt {
+            store,
+            config,
             steps: batch.parts().iter().map(step).collect(),
             batch,
             gate: Arc::default(),

@@ -292,14 +292,6 @@ oncesink_sql::with_shared_methods! {
         type SessionId = SessionId;
         type Tx = Tx;
 
-        fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
-            if self.timeouts.statement == Timeouts::default().statement {
-                self.timeouts_of_sink.get_or_init(|| Timeouts { statement: settings.timeout, ..self.timeouts });
-            }
-            self.pool.set_writers(settings.writers);
-            settings.require_group(&self.group)
-        }
-
         async fn connect(&self) -> Result<Session, Failure> {
             self.session(Purpose::Rows).await
         }
@@ -431,6 +423,18 @@ oncesink_sql::with_shared_methods! {
             leader_epoch: Option<i32>,
         ) -> Result<(), Failure> {
             offsets::note_state(self, place, fence, state, reason, leader_epoch).await
+        }
+    }
+}
+
+oncesink_sql::with_shared_methods! {
+    impl BuiltInStore for Mysql {
+        fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
+            if self.timeouts.statement == Timeouts::default().statement {
+                self.timeouts_of_sink.get_or_init(|| Timeouts { statement: settings.timeout, ..self.timeouts });
+            }
+            self.pool.set_writers(settings.writers);
+            settings.require_group(&self.group)
         }
     }
 }

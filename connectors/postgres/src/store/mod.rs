@@ -350,12 +350,6 @@ oncesink_sql::with_shared_methods! {
         type SessionId = SessionId;
         type Tx = Tx;
 
-        fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
-            self.settings.use_timeout_of_sink(settings.timeout);
-            self.pool.set_writers(settings.writers);
-            settings.require_group(&self.group)
-        }
-
         async fn connect(&self) -> Result<Session, Failure> {
             self.session(Purpose::Rows).await
         }
@@ -496,6 +490,16 @@ oncesink_sql::with_shared_methods! {
             leader_epoch: Option<i32>,
         ) -> Result<(), Failure> {
             offsets::note_state(self, place, fence, state, reason, leader_epoch).await
+        }
+    }
+}
+
+oncesink_sql::with_shared_methods! {
+    impl BuiltInStore for Postgres {
+        fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
+            self.settings.use_timeout_of_sink(settings.timeout);
+            self.pool.set_writers(settings.writers);
+            settings.require_group(&self.group)
         }
     }
 }

@@ -1,9 +1,9 @@
 //! The methods of `Store` and `OperableStore` that are the same for all SQL stores. A macro writes them,
 //! because the orphan rule forbids a blanket implementation of the engine's traits.
 
-/// Completes an `impl Store` or an `impl OperableStore` block with the methods that only call the shared
-/// statements. The store must implement `SqlStore`, use `operator_methods!`, and have an inherent method
-/// `preflight_with_cause`.
+/// Completes an `impl Store`, `impl BuiltInStore` or `impl OperableStore` block with the methods that only call
+/// the shared statements. The store must implement `SqlStore`, use `operator_methods!`, and have an inherent
+/// method `preflight_with_cause`.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! with_shared_methods {
@@ -14,6 +14,10 @@ macro_rules! with_shared_methods {
             #[async_trait::async_trait]
             impl $(<$parameter: $bound>)? Store for $store {
                 $($own)*
+
+                fn built_in(&self) -> Option<&dyn engine::internal::store::BuiltInStore> {
+                    Some(self)
+                }
 
                 async fn recorded(
                     &self,
@@ -55,6 +59,36 @@ macro_rules! with_shared_methods {
                     $crate::offsets::state_reason(self, place).await
                 }
 
+                async fn note_epoch(
+                    &self,
+                    seen: &engine::store::Row,
+                    leader_epoch: i32,
+                ) -> Result<(), engine::Failure> {
+                    $crate::offsets::note_epochs(self, &[(seen.clone(), leader_epoch)]).await
+                }
+
+                async fn note_complete(&self, marks: &[engine::store::Mark]) -> Result<(), engine::Failure> {
+                    $crate::offsets::note_complete(self, marks).await
+                }
+
+                async fn let_go(
+                    &self,
+                    held: &[(engine::TopicPartition, engine::store::Fence)],
+                    why: Option<&str>,
+                ) -> Result<(), engine::Failure> {
+                    $crate::offsets::let_go(self, held, why).await
+                }
+            }
+        };
+    };
+    (impl $(<$parameter:ident: $bound:path>)? BuiltInStore for $store:ty { $($own:tt)* }) => {
+        const _: () = {
+            use oncesink_engine as engine;
+
+            #[async_trait::async_trait]
+            impl $(<$parameter: $bound>)? engine::internal::store::BuiltInStore for $store {
+                $($own)*
+
                 async fn stored_identities(
                     &self,
                     places: &[engine::TopicPartition],
@@ -68,28 +102,8 @@ macro_rules! with_shared_methods {
                     $crate::offsets::group_identities(self).await
                 }
 
-                async fn note_epoch(
-                    &self,
-                    seen: &engine::store::Row,
-                    leader_epoch: i32,
-                ) -> Result<(), engine::Failure> {
-                    $crate::offsets::note_epochs(self, &[(seen.clone(), leader_epoch)]).await
-                }
-
                 async fn note_epochs(&self, epochs: &[(engine::store::Row, i32)]) -> Result<(), engine::Failure> {
                     $crate::offsets::note_epochs(self, epochs).await
-                }
-
-                async fn note_complete(&self, marks: &[engine::store::Mark]) -> Result<(), engine::Failure> {
-                    $crate::offsets::note_complete(self, marks).await
-                }
-
-                async fn let_go(
-                    &self,
-                    held: &[(engine::TopicPartition, engine::store::Fence)],
-                    why: Option<&str>,
-                ) -> Result<(), engine::Failure> {
-                    $crate::offsets::let_go(self, held, why).await
                 }
             }
         };

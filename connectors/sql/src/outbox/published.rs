@@ -7,6 +7,7 @@ use std::marker::PhantomData;
 use async_trait::async_trait;
 use oncesink_engine::internal::manual::OUTBOX;
 use oncesink_engine::internal::relay::RelayDeleteCounter;
+use oncesink_engine::internal::sink::Provenance;
 use oncesink_engine::relay::{Backlog, EventPage, LedgerEntry, LedgerRecord, Outbox, OutboxTableConfig};
 use oncesink_engine::{Batch, Class, Failure, Sink, SinkError, Statements, TopicPartition, Written};
 use uuid::Uuid;
@@ -40,7 +41,7 @@ pub struct SqlOutbox<S> {
 #[async_trait]
 impl<S: OutboxStore> Sink<S> for SqlOutbox<S> {
     const KIND: &'static str = S::TEMPLATES.kind;
-    const IS_BUILT_IN: bool = true;
+    const PROVENANCE: Provenance = Provenance::BuiltIn;
     const STATEMENTS: Statements = Statements::Known;
     type Config = OutboxTableConfig;
 

@@ -319,13 +319,6 @@ oncesink_sql::with_shared_methods! {
             self.take_process_lock(&self.group)
         }
 
-        async fn on_sink_end(&self) {
-            if let Some(checkpoint) = self.take_checkpoint() {
-                // This fails only if the runtime shuts down, or after a panic that has been reported.
-                let _ = tokio::task::spawn_blocking(|| checkpoint.run()).await;
-            }
-        }
-
         fn session_id(session: &Session) -> SessionId {
             session.id()
         }
@@ -365,10 +358,6 @@ oncesink_sql::with_shared_methods! {
         async fn begin_serializable(&self, session: Session) -> Result<Tx, Failure> {
             // Every transaction holds the write lock of the file from its beginning.
             self.begin(session, Statements::Foreign).await
-        }
-
-        fn apply_settings(&self, settings: &oncesink_engine::SinkSettings) -> Result<(), Failure> {
-            settings.require_group(&self.group)
         }
 
         async fn advance(&self, tx: &mut Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
@@ -428,6 +417,21 @@ oncesink_sql::with_shared_methods! {
             self.record_write_result(
                 offsets::note_state(self, place, fence, state, reason, leader_epoch).await,
             )
+        }
+    }
+}
+
+oncesink_sql::with_shared_methods! {
+    impl BuiltInStore for Sqlite {
+        fn apply_settings(&self, settings: &oncesink_engine::SinkSettings) -> Result<(), Failure> {
+            settings.require_group(&self.group)
+        }
+
+        async fn on_sink_end(&self) {
+            if let Some(checkpoint) = self.take_checkpoint() {
+                // This fails only if the runtime shuts down, or after a panic that has been reported.
+                let _ = tokio::task::spawn_blocking(|| checkpoint.run()).await;
+            }
         }
     }
 }

@@ -10,8 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::model::error::{Class, Failure};
-use crate::model::sink::Sink;
-use crate::model::store::Store;
+use crate::model::sink::SinkFacts;
 
 /// The number of hazards that one message describes.
 const DESCRIBED_MAX: usize = 10;
@@ -113,7 +112,7 @@ pub(crate) struct SinkHazards(BTreeMap<Arc<str>, TopicHazards>);
 
 impl SinkHazards {
     /// Adds or replaces the hazards of these topics.
-    pub(crate) fn read<'t, S: Store, K: Sink<S>>(&mut self, sink: &K, topics: impl Iterator<Item = &'t str>) {
+    pub(crate) fn read<'t>(&mut self, sink: &dyn SinkFacts, topics: impl Iterator<Item = &'t str>) {
         self.0.extend(topics.map(|topic| (topic.into(), sink.hazards(topic))));
     }
 
@@ -200,10 +199,7 @@ impl SinkHazards {
 ///
 /// # Errors
 /// Returns `SickObject` if there are any.
-pub(crate) fn refuse_own_hazards<S: Store, K: Sink<S>>(
-    sink: &K,
-    topics: &BTreeSet<String>,
-) -> Result<(), Failure> {
+pub(crate) fn refuse_own_hazards(sink: &dyn SinkFacts, topics: &BTreeSet<String>) -> Result<(), Failure> {
     for topic in topics {
         let hazards = SinkHazards(BTreeMap::from([(topic.as_str().into(), sink.hazards(topic))]));
         let conflicts = hazards.conflicts(|_| Seniority::Running);

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use crate::model::diagnostic::{Diagnostic, Severity, Shown};
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
-use crate::model::store::events::NewField;
 use crate::util::names;
 
 /// The result of comparing a sample of a topic's records with the field paths in the configuration.
@@ -25,10 +24,6 @@ pub struct Account {
     pub fields: Option<(usize, usize)>,
     /// The column that keeps the fields that have no column of their own.
     pub unknown_fields_column: Option<String>,
-    /// The columns that a [foreseen](crate::tables::Foreseen) sink has gained for the topic, each with the
-    /// statements that add it.
-    #[doc(hidden)]
-    pub added_columns: Vec<(String, NewField)>,
     /// Whether any table mapping has `when` or `delete_when`.
     pub has_conditions: bool,
     /// The table mappings whose `when` filter matches none of the records.

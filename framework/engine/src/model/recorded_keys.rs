@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::error::Failure;
-use crate::model::sink::Sink;
+use crate::model::sink::SinkFacts;
 use crate::model::store::Store;
 use crate::model::store::events::TableKeys;
 
@@ -55,9 +55,9 @@ impl RecordedKeys {
 ///
 /// # Errors
 /// Returns `SickObject` if the sink must not write, or the failure of the store.
-pub async fn check_keys<S: Store, K: Sink<S>>(
+pub async fn check_keys<S: Store>(
     store: &S,
-    sink: &K,
+    sink: &dyn SinkFacts,
     topics: &BTreeSet<String>,
 ) -> Result<Vec<(String, TableKeys)>, Failure> {
     // A table that is missing for a moment must not lose its record.
@@ -77,9 +77,9 @@ pub async fn check_keys<S: Store, K: Sink<S>>(
 }
 
 /// Does the same as [`check_keys`], and records the new keys.
-pub(crate) async fn check_and_record_keys<S: Store, K: Sink<S>>(
+pub(crate) async fn check_and_record_keys<S: Store>(
     store: &S,
-    sink: &K,
+    sink: &dyn SinkFacts,
     topics: &BTreeSet<String>,
 ) -> Result<(), Failure> {
     let new = check_keys(store, sink, topics).await?;

@@ -6,35 +6,33 @@
 //! | Purpose | Methods |
 //! |---|---|
 //! | Prepare a write | `open_more`, `encode` |
-//! | Notice a new primary key | `table_keys`, `check_keys` |
-//! | Refuse tables that spoil rows | `hazards` |
-//! | Choose the kind of transaction | `statements`, `may_commit`, `isolation` |
-//! | Avoid duplicates at a first start | `holds_rows`, `can_start_over`, `is_known_empty` |
-//! | Describe the target to operators | `target_tables`, `origin`, `table_warnings` |
+//! | Choose the kind of transaction | `statements`, `isolation` |
+//! | Avoid duplicates at a first start | `holds_rows` |
+//! | Describe the target to operators | `target`, `origin` |
 //! | Show the rows that a record would become | `preview`, `previews`, `sums` |
 //! | Compare the fields of records with the configuration | `outlook`, `account` |
 //! | Replay a dead letter without undoing later records | `touches` |
-//! | Create tables and add columns | `managed`, `foresee`, `alteration_warning` |
+//! | Create tables and add columns | `managed`, `foresee` |
 //!
 //! A topic's *target* receives its rows, and is usually a table. A *managed* table is one that the sink may
 //! create or extend. A *dead letter* is a bad record that was saved instead of written.
 
-use std::collections::BTreeSet;
+mod built_in;
+mod connector;
 
 use async_trait::async_trait;
 use serde::de::DeserializeOwned;
 
+use self::built_in::NothingKnown;
+pub use self::built_in::{BuiltInSink, SinkFacts};
+pub use self::connector::{ConnectorFacts, Provenance, TransactionKind};
 use crate::model::accounting::Written;
 use crate::model::batch::{Batch, Encoded};
-use crate::model::diagnostic::Diagnostic;
 use crate::model::error::SinkError;
-use crate::model::hazards::TopicHazards;
 use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
-use crate::model::recorded_keys::RecordedKeys;
 use crate::model::store::Store;
-use crate::model::store::events::TableKeys;
-use crate::model::tables::{Foreseen, Managed, TableAlteration};
+use crate::model::tables::{Foreseen, Managed};
 
 /// The kind of SQL statements that a sink runs in its transactions. It decides how strictly the store must
 /// protect a transaction from them.
@@ -98,41 +96,14 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     /// [`Statements::Known`] only if all statements have a known form and the sink returns every error.
     const STATEMENTS: Statements = Statements::Foreign;
 
-    /// Whether the sink comes with oncesink. Such a sink writes in bulk, reports all rejected records
-    /// together and implements [`holds_rows`](Sink::holds_rows). None of this is assumed of a custom sink.
+    /// Who has written the sink, which decides how far the framework trusts it.
     #[doc(hidden)]
-    const IS_BUILT_IN: bool = false;
-
-    /// Whether the framework supervises each call of [`write`](Sink::write), which means that it applies a
-    /// time limit and checks for faults such as a panic. This is unrelated to the supervisor of the
-    /// partitions. The sink that calls handlers turns it off, because it supervises each call of a handler
-    /// itself.
-    #[doc(hidden)]
-    const NEEDS_SUPERVISOR: bool = !Self::IS_BUILT_IN;
+    const PROVENANCE: Provenance = Provenance::Custom;
 
     /// The options in `[sinks.<name>.target]` other than those of the connection. An unknown option is
     /// rejected, and the error suggests the most similar one. A sink that also accepts `[sinks.<name>.table]`
     /// and `[sinks.<name>.tables."topic"]` declares them as the fields `table` and `tables`.
     type Config: DeserializeOwned + Send;
-
-    /// Returns [`Sink::KIND`]. The runtime wraps every connector in one type, `ErasedSink`, whose constants
-    /// cannot differ between connectors. Only that type overrides this, to look the value up in its store.
-    #[doc(hidden)]
-    fn kind_on(_store: &S) -> &'static str {
-        Self::KIND
-    }
-
-    /// Returns [`Sink::STATEMENTS`]. It exists for the same reason as [`Sink::kind_on`].
-    #[doc(hidden)]
-    fn statements_on(_store: &S) -> Statements {
-        Self::STATEMENTS
-    }
-
-    /// Returns [`Sink::IS_BUILT_IN`]. It exists for the same reason as [`Sink::kind_on`].
-    #[doc(hidden)]
-    fn is_built_in_on(_store: &S) -> bool {
-        Self::IS_BUILT_IN
-    }
 
     /// Creates the sink and inspects its target in `tx`, which is rolled back afterwards. `topics` are the
     /// topics that the sink reads. A missing table should fail here, with an error that names it.
@@ -164,13 +135,6 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Self::STATEMENTS
     }
 
-    /// Returns whether the statements of [`write`](Sink::write) could end the transaction. Expressions,
-    /// functions and triggers cannot.
-    #[doc(hidden)]
-    fn may_commit(&self) -> bool {
-        self.statements() == Statements::Foreign
-    }
-
     /// Returns the isolation level for [`write`](Sink::write). A sink that reads rows without locking them,
     /// and decides from them what to write, needs [`Isolation::Serializable`].
     fn isolation(&self) -> Isolation {
@@ -195,82 +159,6 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
     async fn holds_rows(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
         let _ = (tx, topic);
         Ok(false)
-    }
-
-    /// Returns whether [`holds_rows`](Sink::holds_rows) concludes its answer from the stored offsets, so that
-    /// a message must not claim that the target has rows.
-    #[doc(hidden)]
-    fn infers_rows(&self, topic: &str) -> bool {
-        let _ = topic;
-        false
-    }
-
-    /// Returns whether a record of the topic is known to do harm if it is written twice. If so, the answer of
-    /// [`holds_rows`](Sink::holds_rows) is outdated as soon as the sink commits.
-    #[doc(hidden)]
-    fn can_duplicate(&self, topic: &str) -> bool {
-        let _ = topic;
-        false
-    }
-
-    /// Returns whether it is certain that no record takes effect twice if a topic is written again from its
-    /// beginning.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`holds_rows`](Sink::holds_rows).
-    #[doc(hidden)]
-    async fn can_start_over(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
-        let _ = (tx, topic);
-        Ok(false)
-    }
-
-    /// Returns whether it is certain that no target of a topic has data that its records could have written.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`holds_rows`](Sink::holds_rows).
-    #[doc(hidden)]
-    async fn is_known_empty(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
-        let _ = (tx, topic);
-        Ok(false)
-    }
-
-    /// Returns the names of the triggers that would fire again for existing rows if a topic were read again.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`holds_rows`](Sink::holds_rows).
-    #[doc(hidden)]
-    async fn refired_triggers(&self, tx: &mut S::Tx, topic: &str) -> Result<Vec<String>, SinkError> {
-        let _ = (tx, topic);
-        Ok(Vec::new())
-    }
-
-    /// Returns the keys by which a topic's records find their rows. A table that is written without a key is
-    /// left out, and one that has not been created yet has no keys.
-    #[doc(hidden)]
-    fn table_keys(&self, topic: &str) -> Vec<TableKeys> {
-        let _ = topic;
-        Vec::new()
-    }
-
-    /// Compares the keys that this newly opened instance has inferred for a topic with the recorded ones. If
-    /// it accepts a change, [`table_keys`](Sink::table_keys) reports the replaced key from then on.
-    ///
-    /// # Errors
-    /// Fails if the instance must not be used.
-    #[doc(hidden)]
-    fn check_keys(&self, topic: &str, recorded: &RecordedKeys) -> Result<(), crate::Failure> {
-        let _ = (topic, recorded);
-        Ok(())
-    }
-
-    /// Returns the SQL tables that a topic is written to, if `verify` can compare them.
-    #[doc(hidden)]
-    fn target_tables(&self, topic: &str) -> Vec<crate::model::tables::TargetTable> {
-        let _ = topic;
-        Vec::new()
     }
 
     /// Returns the columns that identify the source record of each row, or `None` if a topic's rows have no
@@ -333,21 +221,6 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Touches::Unknown
     }
 
-    /// Does the same as [`touches`](Sink::touches) for a dead letter, which has never been written. Only the
-    /// current configuration therefore matters, and not what another one may have done with the record.
-    #[doc(hidden)]
-    fn letter_touches(&self, letter: &Record<'_>) -> Touches {
-        self.touches(letter)
-    }
-
-    /// Returns whether the key of a record's row comes from its value, and is not in its Kafka key.
-    /// Compaction can then remove the last record of that row.
-    #[doc(hidden)]
-    fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
-        let _ = record;
-        false
-    }
-
     /// Returns the managed tables of a topic, which are those that the sink creates or extends. If there are
     /// any and [`encode`](Sink::encode) fails, the framework calls [`foresee`](Sink::foresee), lets the store
     /// run the resulting statements, and opens the sink again.
@@ -367,28 +240,10 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Ok(None)
     }
 
-    /// Returns a warning to log after a managed table has been changed. Call this on the sink that
-    /// [`Sink::foresee`] returned, because that one knows the changed table.
+    /// Returns what only the sinks that come with oncesink can tell about their targets.
     #[doc(hidden)]
-    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<Diagnostic> {
-        let _ = alteration;
-        None
-    }
-
-    /// Returns what is known to spoil the rows of a topic. The engine decides whether the topic is read.
-    #[doc(hidden)]
-    fn hazards(&self, topic: &str) -> TopicHazards {
-        let _ = topic;
-        TopicHazards::default()
-    }
-
-    /// Returns warnings about anything, such as a trigger, that can make a topic's tables differ from the
-    /// source tables that they replicate. `written` has all tables of the sink, including those of topics
-    /// that it was not opened for.
-    #[doc(hidden)]
-    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<Diagnostic> {
-        let _ = (topic, written);
-        Vec::new()
+    fn built_in(&self) -> &dyn BuiltInSink<S::Tx> {
+        &NothingKnown
     }
 
     /// Converts the batch into whatever `write` needs, without using the database.

@@ -16,7 +16,7 @@ use crate::model::diagnostic::Diagnostic;
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::recorded_keys::RecordedKeys;
-use crate::model::sink::Sink;
+use crate::model::sink::SinkFacts;
 use crate::model::store::events::{EventKind, TableAccess, TableKeys};
 use crate::model::store::{Store, StoredIdentity};
 use crate::model::unknown_fields::TopicField;
@@ -63,6 +63,13 @@ pub struct Foreseen<K> {
     pub alterations: Vec<TableAlteration>,
     /// The sink as it would be after the changes. Use it for previews, and never for writing.
     pub sink: K,
+}
+
+impl<K> Foreseen<K> {
+    /// Returns the same changes, with only the facts of the sink.
+    pub(crate) fn with_facts(&self, facts: fn(&K) -> &dyn SinkFacts) -> Foreseen<&dyn SinkFacts> {
+        Foreseen { alterations: self.alterations.clone(), sink: facts(&self.sink) }
+    }
 }
 
 /// The operations that a store provides for managed tables. Each call runs in its own transaction.
@@ -259,10 +266,7 @@ pub const NEEDS_REPLICA_MODE: &str = "needs_replica_mode";
 /// Returns the distinct warnings and notes about a sink's tables, whose subjects are the tables. `targets` has
 /// all topics of the sink, each with its target.
 #[doc(hidden)]
-pub fn table_diagnostics<S: Store, K: Sink<S>>(
-    sink: &K,
-    targets: &[(Arc<str>, String)],
-) -> BTreeSet<Diagnostic> {
+pub fn table_diagnostics(sink: &dyn SinkFacts, targets: &[(Arc<str>, String)]) -> BTreeSet<Diagnostic> {
     let written = targets.iter().flat_map(|(_, target)| target_tables(target)).collect();
     targets.iter().flat_map(|(topic, _)| sink.table_warnings(topic, &written)).collect()
 }
@@ -345,11 +349,11 @@ pub(crate) struct TablePreparation {
 impl TablePreparation {
     /// Runs the needed DDL and returns whether the sink may write. If not, the caller must reopen the sink
     /// and call this again.
-    pub(crate) async fn is_ready<S: Store, K: Sink<S>>(
+    pub(crate) async fn is_ready(
         &mut self,
         tables: &dyn Tables,
         managed: &[Managed],
-        foreseen: Option<Foreseen<K>>,
+        foreseen: Option<Foreseen<&dyn SinkFacts>>,
     ) -> Result<bool, Failure> {
         if managed.iter().any(|table| table.creates)
             && !self.note_use(tables, managed).await.map_err(waited_for)?
@@ -380,7 +384,7 @@ impl TablePreparation {
                 tracing::warn!("{warning}");
             }
             if outcome.is_ok() && !alteration.creates {
-                self.added_columns.extend(added_columns::<S, K>(&sink, managed, &alteration));
+                self.added_columns.extend(added_columns(sink, managed, &alteration));
             }
             if self.tried.insert((alteration, outcome)).1.is_err() {
                 break;
@@ -406,8 +410,8 @@ impl TablePreparation {
 }
 
 /// Returns the columns that an alteration adds. `foreseen` is the sink as it is after all alterations.
-fn added_columns<S: Store, K: Sink<S>>(
-    foreseen: &K,
+fn added_columns(
+    foreseen: &dyn SinkFacts,
     managed: &[Managed],
     alteration: &TableAlteration,
 ) -> Vec<TopicField> {
@@ -415,9 +419,8 @@ fn added_columns<S: Store, K: Sink<S>>(
 
     let mut added = Vec::new();
     for topic in BTreeSet::from_iter(topics) {
-        let columns = foreseen.account(topic, &[]).unwrap_or_default().added_columns.into_iter();
-        let own = columns.filter(|(sql, _)| *sql == alteration.sql);
-        added.extend(own.map(|(_, column)| (Arc::from(topic), column)));
+        let columns = foreseen.added_columns(topic, alteration);
+        added.extend(columns.into_iter().map(|column| (Arc::from(topic), column)));
     }
     added
 }

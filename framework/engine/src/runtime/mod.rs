@@ -1,7 +1,7 @@
 //! A running sink: the supervisor that decides about partitions, the writers that commit transactions, and
 //! their metrics.
 
-mod erased;
+pub(crate) mod erased;
 #[cfg(test)]
 pub(crate) mod growing_numbers;
 mod memory;

@@ -93,7 +93,6 @@ struct MappingSample<'r> {
 impl<T: Table> TopicMappings<T> {
     /// Builds the field report for these records of a topic. Returns `None` if the topic has no mapping.
     pub fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
-        let added_columns = self.added_columns.get(topic).cloned().unwrap_or_default();
         let topic = self.topic(topic).ok()?;
         let arena = RecordArena::default();
         let sample = TopicSample::collect(topic, records, &arena);
@@ -132,7 +131,6 @@ impl<T: Table> TopicMappings<T> {
         }
 
         describe_configuration(topic, &mut report);
-        report.added_columns = added_columns;
         Some(report)
     }
 }

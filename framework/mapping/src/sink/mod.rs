@@ -7,6 +7,7 @@
 //! Invariant: an opened sink changes only by learning the surroundings of its mappings. If `write` detects a
 //! change in the catalog, it fails with `StaleCatalog`, and the engine opens the sink again.
 
+mod built_in;
 mod bypassed_triggers;
 mod changes;
 mod database;
@@ -24,17 +25,15 @@ mod search;
 mod shared_upserts;
 mod steps;
 
-use std::collections::BTreeSet;
 use std::marker::PhantomData;
 
 use async_trait::async_trait;
-use oncesink_engine::internal::store::events::TableKeys;
-use oncesink_engine::internal::tables::{RecordedKeys, TargetTable, TopicHazards};
+use oncesink_engine::internal::sink::{BuiltInSink, Provenance};
 use oncesink_engine::store::Store;
-use oncesink_engine::tables::{Foreseen, Managed, TableAlteration};
+use oncesink_engine::tables::{Foreseen, Managed};
 use oncesink_engine::{
-    Account, Batch, Class, Diagnostic, Encoded, Failure, MappingSummary, Origin, Preview, Record, Sink,
-    SinkError, Statements, Touches, Written,
+    Account, Batch, Class, Encoded, Failure, MappingSummary, Origin, Preview, Record, Sink, SinkError,
+    Statements, Touches, Written,
 };
 
 pub use self::changes::{BatchChanges, TableChanges};
@@ -54,7 +53,6 @@ use crate::read_tables::TableCache;
 pub use crate::table::behaviour::TableBehaviour;
 use crate::table::column::Table;
 pub use crate::table::insert_triggers::{InsertTriggers, NewRowRules};
-use crate::table::mode::Mode;
 pub use crate::table::trigger::{Trigger, TriggerForms};
 
 /// A sink that writes records as rows of the tables configured for their topics. `C` holds the options. It is
@@ -211,7 +209,7 @@ impl<D: Database, C: TableSinkConfig> FindRowsByOffset for TableSink<D, C> {
 #[async_trait]
 impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSink<D, C> {
     const KIND: &'static str = D::DIALECT.kind;
-    const IS_BUILT_IN: bool = true;
+    const PROVENANCE: Provenance = Provenance::BuiltIn;
     const STATEMENTS: Statements = Statements::Known;
     type Config = C;
 
@@ -227,52 +225,12 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
         self.statements
     }
 
-    fn may_commit(&self) -> bool {
-        self.calls_procedure
-    }
-
     fn target(&self, topic: &str) -> String {
         self.table(topic)
     }
 
     async fn holds_rows(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
         self.holds_rows(tx, topic).await
-    }
-
-    async fn can_start_over(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
-        self.can_start_over(tx, topic).await
-    }
-
-    async fn is_known_empty(&self, tx: &mut S::Tx, topic: &str) -> Result<bool, SinkError> {
-        self.is_known_empty(tx, topic).await
-    }
-
-    fn infers_rows(&self, topic: &str) -> bool {
-        let mappings = self.mappings.all_of(topic).unwrap_or_default();
-        mappings
-            .iter()
-            .any(|mapping| mapping.doubles() && (mapping.is_statement() || mapping.mode == Mode::Update))
-    }
-
-    fn can_duplicate(&self, topic: &str) -> bool {
-        let mappings = self.mappings.all_of(topic).unwrap_or_default();
-        mappings.iter().any(|mapping| mapping.doubles() || mapping.may_double())
-    }
-
-    async fn refired_triggers(&self, tx: &mut S::Tx, topic: &str) -> Result<Vec<String>, SinkError> {
-        self.refired_triggers(tx, topic).await
-    }
-
-    fn table_keys(&self, topic: &str) -> Vec<TableKeys> {
-        self.table_keys(topic)
-    }
-
-    fn check_keys(&self, topic: &str, recorded: &RecordedKeys) -> Result<(), Failure> {
-        self.check_keys(topic, recorded)
-    }
-
-    fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
-        self.mappings.target_tables(topic)
     }
 
     fn origin(&self, topic: &str) -> Option<Origin> {
@@ -305,24 +263,8 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
         self.mappings.touches(record)
     }
 
-    fn letter_touches(&self, letter: &Record<'_>) -> Touches {
-        self.mappings.letter_touches(letter)
-    }
-
-    fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
-        self.mappings.has_row_key_only_in_value(record, |step| step.mapping.key.clone())
-    }
-
-    fn hazards(&self, topic: &str) -> TopicHazards {
-        self.mappings.hazards(topic)
-    }
-
-    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<Diagnostic> {
-        self.mappings.table_warnings(topic, written)
-    }
-
-    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<Diagnostic> {
-        self.mappings.alteration_warnings.get(&alteration.sql).cloned()
+    fn built_in(&self) -> &dyn BuiltInSink<S::Tx> {
+        self
     }
 
     fn managed(&self, topic: &str) -> Vec<Managed> {

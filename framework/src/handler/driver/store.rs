@@ -10,6 +10,7 @@ use oncesink_engine::entries::TargetCheck;
 use oncesink_engine::inbox::EventIdEntry;
 use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::internal::store::StoreCheckWithCause;
+use oncesink_engine::internal::store::apply_settings;
 use oncesink_engine::store::operator_rules::{CommandError, OffsetMeaning};
 use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
@@ -137,10 +138,6 @@ oncesink_sql::with_shared_methods! {
             Some(tx.session)
         }
 
-        fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
-            self.database.apply_settings(settings)
-        }
-
         async fn verify(&self) -> Result<String, Failure> {
             self.database.verify().await
         }
@@ -191,6 +188,14 @@ oncesink_sql::with_shared_methods! {
             leader_epoch: Option<i32>,
         ) -> Result<(), Failure> {
             self.database.note_state(place, fence, state, reason, leader_epoch).await
+        }
+    }
+}
+
+oncesink_sql::with_shared_methods! {
+    impl<D: Driver> BuiltInStore for DriverStore<D> {
+        fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
+            apply_settings(&*self.database, settings)
         }
     }
 }

@@ -116,7 +116,7 @@ pub async fn error_classes<T: Target, K: Sink<T::Store>>(
 
     // While another transaction locks the offset row, no record may be blamed and no owner fenced.
     let holds = match owner
-        .run_until(vec![subject.part(&log, 0, 2, 4)], (BeforeOrAfterCall::After, ProtocolCall::Write))
+        .run_until(vec![subject.part(&log, 0, 2, 4)], (BeforeOrAfterCall::Before, ProtocolCall::Guard))
         .await
     {
         Ok(running) => running,

@@ -14,7 +14,7 @@ use super::super::target::Target;
 /// Runs a transaction over these offsets, and checks that `Store::advance` rejects it.
 async fn refused<T: Target, K: Sink<T::Store>>(
     subject: &ConnectorUnderTest<T, K>,
-    owner: &mut SimulatedOwner<T::Store, K>,
+    owner: &mut SimulatedOwner<T::Store>,
     (log, from, to): (&TestTopic, i64, i64),
     why: &str,
 ) -> Result<(), ScenarioFailure> {
@@ -182,7 +182,7 @@ pub async fn frozen_owner<T: Target, K: Sink<T::Store>>(
     let oracle = subject.oracle(&log, 1).await?;
 
     for breakpoint in
-        [(BeforeOrAfterCall::After, ProtocolCall::Write), (BeforeOrAfterCall::Before, ProtocolCall::Commit)]
+        [(BeforeOrAfterCall::Before, ProtocolCall::Guard), (BeforeOrAfterCall::Before, ProtocolCall::Commit)]
     {
         subject.fresh(1).await?;
         let mut old = subject.claimed("a", &[0]).await?;

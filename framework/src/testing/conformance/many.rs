@@ -105,7 +105,7 @@ async fn write_overlapping<T: Target, K: Sink<T::Store>>(
     let parts = |partition| vec![subject.part(log, partition, 0, 1)];
     let (mut first, mut second) =
         (subject.claimed("first", &[0]).await?, subject.claimed("second", &[1]).await?);
-    let open = first.run_until(parts(0), (BeforeOrAfterCall::After, ProtocolCall::Write)).await;
+    let open = first.run_until(parts(0), (BeforeOrAfterCall::Before, ProtocolCall::Guard)).await;
 
     let (second_ended, has_second_ended) = tokio::sync::oneshot::channel::<()>();
     let write_second = async {

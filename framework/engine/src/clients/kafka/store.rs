@@ -39,6 +39,7 @@ use super::monitor::locked;
 use super::{Monitor, PropertySource, SharedGroupMembership};
 use crate::model::position::StartPolicy;
 use crate::model::settings::OnBadRecord;
+use crate::model::store::built_in::BuiltInStore;
 use crate::model::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Row, Settled, Starts, Step, Store, StoredIdentity,
     StoredState, Wanted,
@@ -159,16 +160,16 @@ impl Store for Kafka {
     type SessionId = ();
     type Tx = Tx;
 
+    fn built_in(&self) -> Option<&dyn BuiltInStore> {
+        Some(self)
+    }
+
     fn seat(&self) -> Option<SharedGroupMembership> {
         Some(self.0.seat.clone())
     }
 
     async fn connect(&self) -> Result<Session, Failure> {
         Ok(Session { letter_room: self.room_for_letters().await? })
-    }
-
-    fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
-        settings.require_group(&self.0.group)
     }
 
     async fn verify(&self) -> Result<String, Failure> {
@@ -319,13 +320,20 @@ impl Store for Kafka {
         Ok(found.remove(place).and_then(|stored| stored.reason))
     }
 
+    async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
+        self.note_epochs(&[(seen.clone(), leader_epoch)]).await
+    }
+}
+
+#[async_trait]
+impl BuiltInStore for Kafka {
+    fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
+        settings.require_group(&self.0.group)
+    }
+
     async fn stored_identities(&self, places: &[TopicPartition]) -> Result<Vec<StoredIdentity>, Failure> {
         let found = self.0.offsets.latest(places).await?.into_iter();
         Ok(found.map(|(place, stored)| StoredIdentity::new(place, stored.cluster_id, stored.sink)).collect())
-    }
-
-    async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
-        self.note_epochs(&[(seen.clone(), leader_epoch)]).await
     }
 
     async fn note_epochs(&self, epochs: &[(Row, i32)]) -> Result<(), Failure> {

@@ -14,7 +14,7 @@ use crate::model::accounting::Written;
 use crate::model::batch::Batch;
 use crate::model::error::{Class, Failure, FailureCause, SinkError};
 use crate::model::record::Record;
-use crate::model::sink::Sink;
+use crate::model::sink::{Provenance, Sink};
 use crate::model::store::Store;
 
 /// A single record is blamed for a statement timeout of the database only if its call took this long.
@@ -79,7 +79,7 @@ impl CallSupervisor {
         tx: &mut S::Tx,
         batch: &Batch,
     ) -> Result<Written, SinkError> {
-        if !K::NEEDS_SUPERVISOR {
+        if K::PROVENANCE == Provenance::Handler {
             return catch_async_panic(&self.subject, sink.write(tx, batch)).await;
         }
 

@@ -38,8 +38,7 @@ use crate::model::dead_letter::DeadLetter;
 use crate::model::error::{CommitFailure, Failure};
 use crate::model::inbox::SeenIds;
 use crate::model::record::TopicPartition;
-use crate::model::settings::SinkSettings;
-use crate::model::sink::{Isolation, Sink, Statements};
+use crate::model::sink::Statements;
 
 #[cfg(feature = "sqlx")]
 mod driver;
@@ -61,6 +60,7 @@ pub(crate) mod stored_state;
 pub(crate) use stored_state::StoredState;
 mod mark;
 pub use mark::Mark;
+pub(crate) mod built_in;
 pub mod claim_rules;
 pub(crate) mod controls;
 pub(crate) mod copies;
@@ -94,11 +94,10 @@ pub trait Store: Send + Sync + 'static {
     /// An open transaction, which owns its connection.
     type Tx: Send + Sync + 'static;
 
-    /// Checks that the store was created for these settings, and takes over those that concern it.
+    /// Returns the abilities that only the stores that come with oncesink have.
     #[doc(hidden)]
-    fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
-        let _ = settings;
-        Ok(())
+    fn built_in(&self) -> Option<&dyn built_in::BuiltInStore> {
+        None
     }
 
     /// Opens a session on a writable server. The store applies its own connect timeout.
@@ -119,11 +118,6 @@ pub trait Store: Send + Sync + 'static {
     async fn take_possession(&self) -> Result<(), Failure> {
         Ok(())
     }
-
-    /// Finishes the work that must precede the exit of the process. It is called after a sink's last write.
-    /// The store may be used again afterwards.
-    #[doc(hidden)]
-    async fn on_sink_end(&self) {}
 
     /// Returns `Some` only if this store keeps its offsets in Kafka. Such a store commits them in the name of
     /// the consumer, and so needs the consumer's seat in its group: the member id, generation and partitions.
@@ -146,19 +140,6 @@ pub trait Store: Send + Sync + 'static {
     /// Returns the largest number of records that a batch may have, if there is a limit. It takes precedence
     /// over a larger `batch.rows`.
     fn batch_records_max(&self) -> Option<usize> {
-        None
-    }
-
-    /// Returns whether the target can lose all its data and offsets in normal operation, as in a restart.
-    #[doc(hidden)]
-    fn is_volatile(&self) -> bool {
-        false
-    }
-
-    /// Returns a way to find the other consumer groups that write to this target. Only a store without
-    /// [`tables`](Store::tables) needs it.
-    #[doc(hidden)]
-    fn other_groups(&self) -> Option<&dyn other_groups::OtherGroups> {
         None
     }
 
@@ -239,13 +220,13 @@ pub trait Store: Send + Sync + 'static {
     async fn begin(&self, session: Self::Session, statements: Statements) -> Result<Self::Tx, Failure>;
 
     /// Begins a transaction like [`begin`](Store::begin), for a sink whose statements cannot run COMMIT. The
-    /// store may leave out its protection against such a COMMIT. [`begin_for`] chooses between the two.
+    /// store may leave out its protection against such a COMMIT.
     #[doc(hidden)]
     async fn begin_plain(&self, session: Self::Session, statements: Statements) -> Result<Self::Tx, Failure> {
         self.begin(session, statements).await
     }
 
-    /// Begins a transaction like [`begin`](Store::begin), at the level [`Isolation::Serializable`].
+    /// Begins a transaction like [`begin`](Store::begin), at the level [`Serializable`](crate::Isolation).
     ///
     /// # Errors
     /// The default implementation returns `Fatal`.
@@ -357,37 +338,11 @@ pub trait Store: Send + Sync + 'static {
         Ok(None)
     }
 
-    /// Returns the sink, topic and cluster that are recorded in the offset rows of these partitions, without
-    /// claiming them. With the default implementation, only a claim finds that out.
-    #[doc(hidden)]
-    async fn stored_identities(&self, places: &[TopicPartition]) -> Result<Vec<StoredIdentity>, Failure> {
-        let _ = places;
-        Ok(Vec::new())
-    }
-
-    /// Returns the sink, topic and cluster that are recorded in each offset row of the consumer group, with
-    /// the time of the row's last record.
-    ///
-    /// With the default implementation, the copy of a topic from another cluster is not recognized.
-    #[doc(hidden)]
-    async fn group_identities(&self) -> Result<Vec<StoredIdentity>, Failure> {
-        Ok(Vec::new())
-    }
-
     /// Stores the leader epoch of an offset that has none, such as a first offset or one that an operator has
     /// set. The row is updated only if it is still as in `seen`. Without this method, a restarted sink cannot
     /// detect that a log was truncated below such an offset and has since grown past it.
     async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
         let _ = (seen, leader_epoch);
-        Ok(())
-    }
-
-    /// Does the work of [`note_epoch`](Store::note_epoch) for many rows, which a store can update at once.
-    #[doc(hidden)]
-    async fn note_epochs(&self, epochs: &[(Row, i32)]) -> Result<(), Failure> {
-        for (seen, leader_epoch) in epochs {
-            self.note_epoch(seen, *leader_epoch).await?;
-        }
         Ok(())
     }
 
@@ -415,19 +370,5 @@ pub trait Store: Send + Sync + 'static {
     ) -> Result<(), Failure> {
         let _ = (released, reason);
         Ok(())
-    }
-}
-
-/// Begins the transaction in which a sink writes a batch, with the isolation and protection that it needs.
-#[doc(hidden)]
-pub async fn begin_for<S: Store, K: Sink<S>>(
-    store: &S,
-    sink: &K,
-    session: S::Session,
-) -> Result<S::Tx, Failure> {
-    match sink.isolation() {
-        Isolation::ReadCommitted if sink.may_commit() => store.begin(session, sink.statements()).await,
-        Isolation::ReadCommitted => store.begin_plain(session, sink.statements()).await,
-        Isolation::Serializable => store.begin_serializable(session).await,
     }
 }

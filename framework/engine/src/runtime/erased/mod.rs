@@ -1,10 +1,10 @@
 //! Adapters that hide the concrete types of a store and a sink.
 //!
-//! The supervisor and the writers are generic, and the compiler would generate their code again for every
-//! connector. Instead, every connector runs as [`ErasedStore`] and [`ErasedSink`], so that this code is
-//! generated only once. The cost is a few allocations for each transaction, and nothing for each record.
+//! The supervisor and the writers run every connector as an [`ErasedStore`] and an [`OpenSink`], so that their
+//! code is generated only once. The cost is a few allocations for each transaction, and nothing for each
+//! record.
 //!
-//! An adapter must forward every method, including those with a default. Clippy checks this.
+//! A store's adapter must forward every method, including those with a default. Clippy checks this.
 
 mod sink;
 mod store;
@@ -13,30 +13,34 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(crate) use self::sink::{ErasedConfig, ErasedSink};
-pub(crate) use self::store::ErasedStore;
-use crate::model::custom_sink::CallSupervisor;
+pub(crate) use self::sink::SinkOpener;
+#[cfg(test)]
+pub(crate) use self::sink::erase;
+pub use self::sink::{ErasedConfig, OpenSink};
+pub(crate) use self::store::ErasedSessionId;
+pub use self::store::{ErasedHandle, ErasedStore};
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::runtime::writer::ConfigSource;
 
 /// A store, and the configuration of the sink that writes to it.
-pub(crate) struct ErasedConnector {
-    pub(crate) store: Arc<ErasedStore>,
-    pub(crate) config: ConfigSource<ErasedConfig>,
+#[derive(Clone)]
+pub struct ErasedConnector {
+    /// The store.
+    pub store: Arc<ErasedStore>,
+    /// The configuration, which opens the sink.
+    pub config: ErasedConfig,
 }
 
 impl ErasedConnector {
-    /// `timeout` limits each call of a custom sink.
-    pub(crate) fn new<S: Store, K: Sink<S>>(
-        store: Arc<S>,
+    /// Pairs a sink with its store, or with a wrapper of that store. `timeout` limits each call of a custom
+    /// sink.
+    pub fn new<S: Store, K: Sink<S>>(
+        store: Arc<impl Store<Tx = S::Tx>>,
         config: ConfigSource<K::Config>,
         timeout: Duration,
     ) -> Self {
-        let calls = Arc::new(CallSupervisor::of_connector(K::KIND, timeout));
-        let erased_config = move || Ok(ErasedConfig::new::<S, K>(config()?, Arc::clone(&calls)));
-
-        Self { store: Arc::new(ErasedStore::new::<S, K>(store)), config: Arc::new(erased_config) }
+        Self { store: Arc::new(ErasedStore::new(store)), config: ErasedConfig::new::<S, K>(config, timeout) }
     }
 }
 

@@ -13,26 +13,24 @@ use crate::model::dead_letter::DeadLetter;
 use crate::model::error::{CommitFailure, Failure};
 use crate::model::inbox::{EventIdEntry, EventIdPathStore, SeenIds, StoredEventIds};
 use crate::model::record::TopicPartition;
-use crate::model::settings::SinkSettings;
-use crate::model::sink::{Sink, Statements};
+use crate::model::sink::Statements;
+use crate::model::store::built_in::BuiltInStore;
 use crate::model::store::membership::SharedGroupMembership;
-use crate::model::store::other_groups::OtherGroups;
 use crate::model::store::{
-    Claim, DeadLetterLimit, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store,
-    StoredIdentity, Wanted,
+    Claim, DeadLetterLimit, EventRow, Fence, Identity, Mark, Row, Settled, Starts, Step, Store, Wanted,
 };
 use crate::model::tables::Tables;
 
-type ErasedSessionId = Arc<dyn Any + Send + Sync>;
+pub(crate) type ErasedSessionId = Arc<dyn Any + Send + Sync>;
 
 /// A session or a transaction of any store.
-pub(crate) struct ErasedHandle {
+pub struct ErasedHandle {
     value: Box<dyn Any + Send + Sync>,
     session_id: fn(&Self) -> ErasedSessionId,
 }
 
 impl ErasedHandle {
-    fn session<S: Store>(session: S::Session) -> Self {
+    pub(crate) fn session<S: Store>(session: S::Session) -> Self {
         Self { value: Box::new(session), session_id: |this| Arc::new(S::session_id(this.get())) }
     }
 
@@ -49,22 +47,14 @@ impl ErasedHandle {
     }
 }
 
-/// Any store. It also holds the constants of the sink, which are needed before the sink is open.
-pub(crate) struct ErasedStore {
+/// Any store.
+pub struct ErasedStore {
     store: Box<dyn Store<Session = ErasedHandle, SessionId = ErasedSessionId, Tx = ErasedHandle>>,
-    pub(super) sink_kind: &'static str,
-    pub(super) sink_statements: Statements,
-    pub(super) is_sink_built_in: bool,
 }
 
 impl ErasedStore {
-    pub(super) fn new<S: Store, K: Sink<S>>(store: Arc<S>) -> Self {
-        Self {
-            store: Box::new(BoxingStore { store }),
-            sink_kind: K::KIND,
-            sink_statements: K::STATEMENTS,
-            is_sink_built_in: K::IS_BUILT_IN,
-        }
+    pub(super) fn new<S: Store>(store: Arc<S>) -> Self {
+        Self { store: Box::new(BoxingStore { store }) }
     }
 }
 
@@ -99,16 +89,16 @@ macro_rules! forward_store {
                 None
             }
 
+            fn built_in(&self) -> Option<&dyn BuiltInStore> {
+                self.store.built_in()
+            }
+
             async fn verify(&self) -> Result<String, Failure> {
                 self.store.verify().await
             }
 
             async fn take_possession(&self) -> Result<(), Failure> {
                 self.store.take_possession().await
-            }
-
-            async fn on_sink_end(&self) {
-                self.store.on_sink_end().await;
             }
 
             fn seat(&self) -> Option<SharedGroupMembership> {
@@ -119,20 +109,8 @@ macro_rules! forward_store {
                 self.store.may_begin(target).await
             }
 
-            fn apply_settings(&self, settings: &SinkSettings) -> Result<(), Failure> {
-                self.store.apply_settings(settings)
-            }
-
             fn is_conflict(&self, failure: &Failure) -> bool {
                 self.store.is_conflict(failure)
-            }
-
-            fn is_volatile(&self) -> bool {
-                self.store.is_volatile()
-            }
-
-            fn other_groups(&self) -> Option<&dyn OtherGroups> {
-                self.store.other_groups()
             }
 
             fn batch_records_max(&self) -> Option<usize> {
@@ -206,23 +184,8 @@ macro_rules! forward_store {
                 self.store.state_reason(place).await
             }
 
-            async fn stored_identities(
-                &self,
-                places: &[TopicPartition],
-            ) -> Result<Vec<StoredIdentity>, Failure> {
-                self.store.stored_identities(places).await
-            }
-
-            async fn group_identities(&self) -> Result<Vec<StoredIdentity>, Failure> {
-                self.store.group_identities().await
-            }
-
             async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
                 self.store.note_epoch(seen, leader_epoch).await
-            }
-
-            async fn note_epochs(&self, epochs: &[(Row, i32)]) -> Result<(), Failure> {
-                self.store.note_epochs(epochs).await
             }
 
             async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {

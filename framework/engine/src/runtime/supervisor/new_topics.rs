@@ -13,14 +13,12 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure};
-use crate::model::sink::Sink;
-use crate::model::store::Store;
 use crate::model::topics::Topics;
+use crate::runtime::erased::{ErasedConfig, ErasedStore};
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::preflight::{StartupCheckReport, check_new_targets};
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::watch::BackgroundTaskResult;
-use crate::runtime::writer::ConfigSource;
 
 /// The maximum delay that a failed check adds before new topics are checked again.
 const AGAIN_AFTER: Duration = Duration::from_secs(10);
@@ -39,17 +37,17 @@ pub(super) fn warn_not_read(sink: &str, topic: &str, reason: &str) {
 }
 
 /// The background task that looks for new topics that match the sink's patterns.
-pub(crate) struct NewTopicWatcher<S: Store, K: Sink<S>> {
+pub(crate) struct NewTopicWatcher {
     pub(crate) settings: SinkConfig,
     pub(crate) topics: Topics,
-    pub(crate) store: Arc<S>,
-    pub(crate) config: ConfigSource<K::Config>,
+    pub(crate) store: Arc<ErasedStore>,
+    pub(crate) config: ErasedConfig,
     pub(crate) checked: Arc<StartupCheckReport>,
     pub(crate) live: Arc<LiveSink>,
     pub(crate) to_supervisor: UnboundedSender<BackgroundTaskResult>,
 }
 
-impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
+impl NewTopicWatcher {
     /// Checks for new topics periodically, until the supervisor has ended.
     pub(crate) async fn watch(self) {
         let every = self.settings.metadata_every();
@@ -137,7 +135,7 @@ impl<S: Store, K: Sink<S>> NewTopicWatcher<S, K> {
     async fn look(&self, new: &[(Arc<str>, i32)]) -> Result<Vec<NewTopic>, Failure> {
         let partitions: BTreeMap<Arc<str>, i32> = new.iter().cloned().collect();
         let looking =
-            check_new_targets::<S, K>(&self.settings, &self.store, &self.config, &partitions, &self.checked);
+            check_new_targets(&self.settings, &self.store, &self.config, &partitions, &self.checked);
         let patience = self.settings.call_max() * 2;
         let targets = match tokio::time::timeout(patience, looking).await {
             Ok(answer) => answer?,

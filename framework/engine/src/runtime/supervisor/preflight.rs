@@ -57,9 +57,10 @@ use crate::model::record::TopicPartition;
 use crate::model::recorded_keys::check_keys;
 use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
+use crate::model::store::built_in;
 use crate::model::store::{Identity, Store};
 use crate::model::tables::table_diagnostics;
-use crate::runtime::erased::{ErasedConnector, ErasedSink};
+use crate::runtime::erased::{ErasedConfig, ErasedConnector, ErasedHandle, ErasedStore, OpenSink};
 use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::completeness::CompletenessTracker;
 use crate::runtime::supervisor::handover::{HandoverFindings, HandoverGuard, MirrorComparison};
@@ -69,7 +70,7 @@ use crate::runtime::supervisor::start_decision::{StartGuard, TopicStarts};
 use crate::runtime::supervisor::startup_retry::StartupRetry;
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::supervisor::table_owners::SwapGuard;
-use crate::runtime::writer::{ConfigSource, open_on};
+use crate::runtime::writer::{ConfigSource, open_erased};
 
 /// The name of a topic, and the name of its target as messages display it.
 pub(crate) type TopicAndTarget = (Arc<str>, String);
@@ -171,9 +172,7 @@ fn check_erased(
     ErasedConnector { store, config }: ErasedConnector,
     live: Option<LiveSink>,
 ) -> Pin<Box<dyn Future<Output = Result<StartupCheckReport, Failure>> + Send>> {
-    Box::pin(async move {
-        run_checks::<_, ErasedSink>(&settings, &store, &config, live.as_ref(), &TopicSet::default()).await
-    })
+    Box::pin(async move { run_checks(&settings, &store, &config, live.as_ref(), &TopicSet::default()).await })
 }
 
 /// Runs the startup checks.
@@ -185,15 +184,15 @@ fn check_erased(
 /// `claimed_before` has the topics that this process claimed before its target was emptied.
 ///
 /// The methods of `checks` are in `preflight/steps.rs`.
-pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
+pub(crate) async fn run_checks(
     settings: &SinkConfig,
-    store: &Arc<S>,
-    target_config: &ConfigSource<K::Config>,
+    store: &Arc<ErasedStore>,
+    target_config: &ErasedConfig,
     live: Option<&LiveSink>,
     claimed_before: &TopicSet,
 ) -> Result<StartupCheckReport, Failure> {
     settings.validate()?;
-    store.apply_settings(settings)?;
+    built_in::apply_settings(&**store, settings)?;
     let event_id_store = if settings.dedupe.is_some() { Some(inbox::of(&**store)?) } else { None };
     let selection = settings.selection()?;
     let monitor = Monitor::shared(settings).map_err(|error| Failure::fatal(error.to_string()))?;
@@ -201,12 +200,14 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
     // The clients of the groups look for their coordinators while the other checks run.
     let is_relay = live.is_some_and(LiveSink::is_of_relay);
     let mut handover = HandoverGuard::new(settings, is_relay, &**store, &monitor)?;
-    let guard = StartGuard::new::<S, K>(settings, store, target_config, &monitor, &handover)?;
+    let guard = StartGuard::new(settings, store, target_config, &monitor, &handover)?;
 
     let retry = StartupRetry { live, until_end: settings.until_end };
-    let checks = StartupChecks { settings, store, monitor: &monitor, selection: &selection, live, retry };
+    let connector = target_config.connector;
+    let checks =
+        StartupChecks { settings, store, connector, monitor: &monitor, selection: &selection, live, retry };
     let FoundTopics { cluster, topics, opened, offsets_table } =
-        find_topics::<S, K>(&checks, target_config, event_id_store.as_deref()).await?;
+        find_topics(&checks, target_config, event_id_store.as_deref()).await?;
 
     // Take possession of a database that supports only one process, and announce what the sink guarantees.
     // Possession precedes `refuse_unsafe_start`, which can already write to the database in a real start.
@@ -217,12 +218,12 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
     handover.set_topics(&topics.partitions_with_left_out);
     let starts = checks.decide_starts(&guard, &topics.partitions, claimed_before).await?;
     let CheckedHandover { findings, inherited_tables, possibly_moved } =
-        refuse_unsafe_start::<S, K>(&checks, &opened, &topics, &identity, &handover, &starts).await?;
+        refuse_unsafe_start(&checks, &opened, &topics, &identity, &handover, &starts).await?;
 
     // Look for problems in the tables, in sampled records and in the history of the topics.
-    let hazards = HazardGuard::new::<S, K>(&opened);
+    let hazards = HazardGuard::new(&opened);
     let OpenedTargets { sink, topic_targets } = opened;
-    let sink = sink.map(Arc::new);
+    let sink = sink.map(Arc::<dyn OpenSink>::from);
     let samples = checks.examine_tables(sink.as_ref(), &topic_targets, &topics.partitions).await?;
     let expired_history = checks.find_expired_history(&topics.partitions).await?;
 
@@ -271,12 +272,12 @@ pub(crate) async fn run_checks<S: Store, K: Sink<S>>(
 }
 
 /// The result of [`find_topics`].
-struct FoundTopics<K> {
+struct FoundTopics {
     /// What the brokers report, before any topic is left out: the cluster's `id`, which of the `named` topics
     /// exist or are `missing`, and the `candidates`, which are the topics that only a pattern matches.
     cluster: ClusterFacts,
     topics: SelectedTopics,
-    opened: OpenedTargets<K>,
+    opened: OpenedTargets,
     /// The name of the table that holds the offsets, for messages.
     offsets_table: String,
 }
@@ -294,15 +295,15 @@ struct SelectedTopics {
 }
 
 /// Finds the topics, opens the sink for those that can be written, and checks oncesink's own tables.
-async fn find_topics<S: Store, K: Sink<S>>(
-    checks: &StartupChecks<'_, S>,
-    target_config: &ConfigSource<K::Config>,
-    event_id_store: Option<&dyn SeenIds<S::Tx>>,
-) -> Result<FoundTopics<K>, Failure> {
+async fn find_topics(
+    checks: &StartupChecks<'_>,
+    target_config: &ErasedConfig,
+    event_id_store: Option<&dyn SeenIds<ErasedHandle>>,
+) -> Result<FoundTopics, Failure> {
     let StartupChecks { settings, store, selection, .. } = *checks;
     let cluster = checks.examine_cluster().await?;
 
-    let patterns = PatternMatches::<S, K> { settings, store, config: target_config, topics: selection };
+    let patterns = PatternMatches { settings, store, config: target_config, topics: selection };
     let writable_topics = checks.open_writable(&patterns, &cluster.candidates).await?;
     let offsets_table = checks.check_internal_tables(event_id_store).await?;
 
@@ -320,15 +321,15 @@ struct CheckedHandover {
 }
 
 /// Refuses a start that would lose or duplicate rows, for example because another program writes them too.
-async fn refuse_unsafe_start<S: Store, K: Sink<S>>(
-    checks: &StartupChecks<'_, S>,
-    opened: &OpenedTargets<K>,
+async fn refuse_unsafe_start(
+    checks: &StartupChecks<'_>,
+    opened: &OpenedTargets,
     topics: &SelectedTopics,
     identity: &Identity,
     handover: &HandoverGuard,
     starts: &TopicStarts,
 ) -> Result<CheckedHandover, Failure> {
-    let StartupChecks { settings, store, retry, .. } = *checks;
+    let StartupChecks { settings, store, connector, retry, .. } = *checks;
     let is_real_start = checks.is_real_start();
 
     let without_offsets = checks.without_first_start(starts);
@@ -343,13 +344,15 @@ async fn refuse_unsafe_start<S: Store, K: Sink<S>>(
         .await;
     let possibly_moved = match (duplicates, moved) {
         // A group that has offsets was not renamed, so a move is the better explanation.
-        (Err(_), Err(moved)) if !retry.database(|| store.group_identities()).await?.is_empty() => {
+        (Err(_), Err(moved))
+            if !retry.database(|| built_in::group_identities(&**store)).await?.is_empty() =>
+        {
             return Err(moved);
         }
         (duplicates, moved) => duplicates.and(moved)?,
     };
 
-    retry.database(|| check_connector::<S, K>(store, settings, is_real_start)).await?;
+    retry.database(|| check_connector(&**store, connector, settings, is_real_start)).await?;
     Ok(CheckedHandover { findings, inherited_tables, possibly_moved })
 }
 
@@ -359,8 +362,8 @@ fn with_stored_names(settings: &SinkConfig, targets: &[TopicAndTarget]) -> BTree
 }
 
 /// Logs the sink's warnings and notes about its tables.
-fn warn_about_tables<S: Store, K: Sink<S>>(sink: Option<&K>, targets: &[TopicAndTarget]) {
-    for warning in sink.into_iter().flat_map(|sink| table_diagnostics(sink, targets)) {
+fn warn_about_tables(sink: Option<&dyn OpenSink>, targets: &[TopicAndTarget]) {
+    for warning in sink.into_iter().flat_map(|sink| table_diagnostics(sink.facts(), targets)) {
         if warning.severity == Severity::Note {
             tracing::info!("table {}: {warning}", warning.subject);
         } else {
@@ -370,9 +373,9 @@ fn warn_about_tables<S: Store, K: Sink<S>>(sink: Option<&K>, targets: &[TopicAnd
 }
 
 /// Remembers which columns identify the source record of a row, so that messages can show how to find rows.
-fn record_origin_columns<'t, S: Store, K: Sink<S>>(
+fn record_origin_columns<'t>(
     subscription: &Subscription,
-    sink: Option<&K>,
+    sink: Option<&dyn OpenSink>,
     topics: impl Iterator<Item = &'t Arc<str>>,
 ) {
     let Some(sink) = sink else { return };
@@ -380,36 +383,36 @@ fn record_origin_columns<'t, S: Store, K: Sink<S>>(
 }
 
 /// An opened sink and the target of each topic. The sink is `None` if there is no topic yet.
-pub(super) struct OpenedTargets<K> {
-    pub(super) sink: Option<K>,
+pub(super) struct OpenedTargets {
+    pub(super) sink: Option<Box<dyn OpenSink>>,
     topic_targets: Vec<TopicAndTarget>,
 }
 
 /// Opens the sink for the topics in `names`, on a connection that is dropped afterwards.
-pub(super) async fn open_targets<S: Store, K: Sink<S>>(
+pub(super) async fn open_targets(
     settings: &SinkConfig,
-    store: &Arc<S>,
-    target_config: &ConfigSource<K::Config>,
+    store: &Arc<ErasedStore>,
+    target_config: &ErasedConfig,
     names: &BTreeSet<String>,
-) -> Result<OpenedTargets<K>, Failure> {
+) -> Result<OpenedTargets, Failure> {
     if names.is_empty() {
         return Ok(OpenedTargets { sink: None, topic_targets: Vec::new() });
     }
 
     let session = store.connect().await?;
-    let opened = open_on::<S, K>(store, session, target_config()?, names).await;
+    let opened = open_erased(store, session, None, target_config.read()?, names).await;
     let (session, sink) =
         opened.map_err(|failure| retry_unless_config_error(failure).of_sink(&settings.name))?;
     drop(session);
 
     for (copy, topic) in settings.copies.iter().flat_map(|copy| names.iter().map(move |topic| (copy, topic)))
     {
-        if let Some(refusal) = copy.refusal(&settings.name, topic, sink.can_duplicate(topic)) {
+        if let Some(refusal) = copy.refusal(&settings.name, topic, sink.facts().can_duplicate(topic)) {
             return Err(Failure::configuration(refusal));
         }
     }
 
-    if let Err(failure) = check_keys(&**store, &sink, names).await {
+    if let Err(failure) = check_keys(&**store, sink.facts(), names).await {
         // The check of oncesink's own tables names the fix for a missing table or privilege.
         store.verify().await.map_err(retry_own_table_error)?;
         return Err(failure);

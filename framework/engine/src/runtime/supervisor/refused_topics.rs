@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::model::record::TopicPartition;
+use crate::model::store::built_in;
 use crate::model::store::halts::REFUSED;
 use crate::model::store::{Store, StoredState};
 use crate::runtime::supervisor::live::{LiveSink, PartitionView};
@@ -43,7 +44,7 @@ impl Refusals {
             return Ok(refusals);
         }
 
-        let identities = tokio::time::timeout(READ_MAX, store.stored_identities(&places))
+        let identities = tokio::time::timeout(READ_MAX, built_in::stored_identities(store, &places))
             .await
             .map_err(|_| "reading the stored offsets has timed out".to_owned())?
             .map_err(|failure| format!("cannot read the stored offsets: {failure}"))?;

@@ -61,8 +61,8 @@ use crate::clients::kafka::{self, ClaimNumber};
 use crate::config::SinkConfig;
 use crate::model::error::{BadRecord, Failure, FailureCause};
 use crate::model::record::TopicPartition;
-use crate::model::sink::Sink;
 use crate::model::store::{Claimed, Row, Store};
+use crate::runtime::erased::{ErasedConfig, ErasedStore};
 use crate::runtime::memory::MemoryShare;
 use crate::runtime::metrics::emit;
 use crate::runtime::supervisor::claimer::{ClaimResult, RETRY_DELAY, TopicSet};
@@ -81,7 +81,7 @@ use crate::runtime::supervisor::table_owners::TableConflictWatcher;
 use crate::runtime::supervisor::watch::BackgroundTaskResult;
 use crate::runtime::supervisor::watchers::foreign_key_wait::ForeignKeyWaitTracker;
 use crate::runtime::supervisor::watchers::outside_changes::ExternalChangeDetector;
-use crate::runtime::writer::{ConfigSource, GiveUpReason, WriterInstruction, WriterMessage, WriterReport};
+use crate::runtime::writer::{GiveUpReason, WriterInstruction, WriterMessage, WriterReport};
 use crate::util::back_off::back_off;
 
 /// The interval of the supervisor's periodic work.
@@ -93,20 +93,18 @@ const STABLE_AFTER: Duration = Duration::from_secs(60);
 ///
 /// `target_config` builds the connector's own options, and `settings` has all other options of the sink.
 /// `memory_share` is set if the sink shares a memory budget with others. `live` receives the sink's status.
-pub(crate) async fn supervise<S: Store, K: Sink<S>>(
+pub(crate) async fn supervise(
     settings: SinkConfig,
     memory_share: Option<Arc<MemoryShare>>,
-    store: Arc<S>,
-    target_config: ConfigSource<K::Config>,
+    store: Arc<ErasedStore>,
+    target_config: ErasedConfig,
     live: Arc<LiveSink>,
     mut shutdown: Receiver<bool>,
 ) -> SinkOutcome {
     emit::begin(&settings.group, &settings.owner);
     let claimed = TopicSet::default();
     let (mut samples, mut checked) =
-        match run_startup_checks::<S, K>(&settings, &store, &target_config, &live, &claimed, &mut shutdown)
-            .await
-        {
+        match run_startup_checks(&settings, &store, &target_config, &live, &claimed, &mut shutdown).await {
             Ok(passed) => passed,
             Err(outcome) => return outcome,
         };
@@ -117,7 +115,7 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
     loop {
         let began = Instant::now();
         let started =
-            Session::start::<K>(&settings, memory_share.as_ref(), &store, &target_config, &live, &checked);
+            Session::start(&settings, memory_share.as_ref(), &store, &target_config, &live, &checked);
         let session_end = match started {
             Ok(session) => session.run(shutdown.clone()).await,
             // These settings have created a client before, so the failure is temporary, such as a secret
@@ -140,14 +138,8 @@ pub(crate) async fn supervise<S: Store, K: Sink<S>>(
             SessionEnd::TargetEmptied => {
                 // The target has lost its data and its offsets, so the sink starts over.
                 let claimed = checked.claimed_topics.clone();
-                let checks = run_startup_checks::<S, K>(
-                    &settings,
-                    &store,
-                    &target_config,
-                    &live,
-                    &claimed,
-                    &mut shutdown,
-                );
+                let checks =
+                    run_startup_checks(&settings, &store, &target_config, &live, &claimed, &mut shutdown);
                 match checks.await {
                     Ok(passed) => (samples, checked) = passed,
                     Err(outcome) => return outcome,
@@ -204,16 +196,16 @@ async fn finish_until_end_run<S: Store>(
 ///
 /// # Errors
 /// Returns the sink's outcome if it is refused or stopped during the checks.
-async fn run_startup_checks<S: Store, K: Sink<S>>(
+async fn run_startup_checks(
     settings: &SinkConfig,
-    store: &Arc<S>,
-    target_config: &ConfigSource<K::Config>,
+    store: &Arc<ErasedStore>,
+    target_config: &ErasedConfig,
     live: &LiveSink,
     claimed_before: &TopicSet,
     shutdown: &mut Receiver<bool>,
 ) -> Result<(BackgroundSamples, Arc<StartupCheckReport>), SinkOutcome> {
     let checks = async {
-        let mut checked = run_checks::<S, K>(settings, store, target_config, Some(live), claimed_before)
+        let mut checked = run_checks(settings, store, target_config, Some(live), claimed_before)
             .await
             .map_err(SinkOutcome::Refused)?;
         prepare_subscription(settings, &**store, &checked).await;

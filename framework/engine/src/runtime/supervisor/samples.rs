@@ -23,8 +23,8 @@ use crate::model::error::{BadRecord, Class, Failure, SinkError};
 use crate::model::position::StartPolicy;
 use crate::model::record::{Record, TopicPartition};
 use crate::model::settings::OnBadRecord;
-use crate::model::sink::Sink;
 use crate::model::store::Store;
+use crate::runtime::erased::{ErasedStore, OpenSink};
 use crate::runtime::supervisor::starts;
 use crate::util::command_hints;
 use crate::util::plural::counted;
@@ -63,11 +63,11 @@ impl BackgroundSamples {
 /// # Errors
 /// Fails if a topic has never been read, and its sampled records would all be rejected or all lack the schema
 /// that the configuration needs.
-pub(crate) async fn look<S: Store, K: Sink<S>>(
+pub(crate) async fn look(
     settings: &SinkConfig,
-    store: &Arc<S>,
+    store: &Arc<ErasedStore>,
     monitor: &Monitor,
-    sink: &Arc<K>,
+    sink: &Arc<dyn OpenSink>,
     partitions: &BTreeMap<Arc<str>, i32>,
 ) -> Result<BackgroundSamples, Failure> {
     let mut places = Vec::new();
@@ -106,12 +106,12 @@ pub(crate) async fn look<S: Store, K: Sink<S>>(
     });
     let (new, known) = topics.partition(SampledTopic::is_new);
 
-    let mut checks = sampler.spawn::<S>(new);
+    let mut checks = sampler.spawn(new);
     while let Some(checked) = checks.join_next().await {
         let failed = |error| Failure::fatal(format!("the check of the first records has failed: {error}"));
         checked.map_err(failed)?.map_or(Ok(()), Err)?;
     }
-    Ok(BackgroundSamples(sampler.spawn::<S>(known)))
+    Ok(BackgroundSamples(sampler.spawn(known)))
 }
 
 /// A topic to check, with the offsets that were stored when the sink started.
@@ -131,10 +131,10 @@ impl SampledTopic {
 type PartitionRange = (TopicPartition, PartitionBounds);
 
 /// The state that the checks of all topics share.
-struct Sampler<K> {
+struct Sampler {
     settings: SinkConfig,
     monitor: Monitor,
-    sink: Arc<K>,
+    sink: Arc<dyn OpenSink>,
     slots: Semaphore,
     /// What is left of [`SCHEMAS_MAX`].
     schema_budget: Mutex<Duration>,
@@ -142,17 +142,14 @@ struct Sampler<K> {
     may_retry: AtomicBool,
 }
 
-impl<K> Sampler<K> {
+impl Sampler {
     /// Starts a task for each topic, which returns the reason to refuse the start, if there is one.
-    fn spawn<S: Store>(self: &Arc<Self>, topics: Vec<SampledTopic>) -> JoinSet<Option<Failure>>
-    where
-        K: Sink<S>,
-    {
+    fn spawn(self: &Arc<Self>, topics: Vec<SampledTopic>) -> JoinSet<Option<Failure>> {
         let check = |topic: SampledTopic| {
             let sampler = Arc::clone(self);
             async move {
                 let _slot = sampler.slots.acquire().await;
-                sampler.attempt(&topic.name, || sampler.check::<S>(&topic)).await.flatten()
+                sampler.attempt(&topic.name, || sampler.check(&topic)).await.flatten()
             }
         };
         topics.into_iter().map(check).map(Instrument::in_current_span).collect()
@@ -185,19 +182,16 @@ impl<K> Sampler<K> {
     }
 
     /// Checks the first records of a topic. Before it returns a refusal, it checks the last records too.
-    async fn check<S: Store>(&self, sampled: &SampledTopic) -> Result<Option<Failure>, Failure>
-    where
-        K: Sink<S>,
-    {
+    async fn check(&self, sampled: &SampledTopic) -> Result<Option<Failure>, Failure> {
         let (settings, sink, topic) = (&self.settings, &*self.sink, &*sampled.name);
         let mut ranges = in_time(self.unread(sampled)).await?;
-        let first = self.read::<S>(topic, &ranges).await?;
+        let first = self.read(topic, &ranges).await?;
 
         let foreseen =
             sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records))).map_err(refused_ddl)?;
-        let altered = foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink);
-        let bad = warn_about_sample::<S, K>(altered, settings, topic, &first);
-        let misfit = failed_check::<S, K>(sink, topic, &first);
+        let altered = foreseen.as_ref().map_or(sink, |foreseen| &*foreseen.sink);
+        let bad = warn_about_sample(altered, settings, topic, &first);
+        let misfit = failed_check(sink, topic, &first);
         if !sampled.is_new() || (bad.is_none() && misfit.is_none()) {
             return Ok(None);
         }
@@ -206,18 +200,17 @@ impl<K> Sampler<K> {
         for (_, ends) in &mut ranges {
             ends.log_start = ends.log_start.max(ends.last_stable - SAMPLED as i64);
         }
-        let last = self.read::<S>(topic, &ranges).await?;
-        if let Some(why) = misfit.and(failed_check::<S, K>(sink, topic, &last)) {
+        let last = self.read(topic, &ranges).await?;
+        if let Some(why) = misfit.and(failed_check(sink, topic, &last)) {
             return Ok(Some(Failure::fatal(format!("sinks.{}: topic {topic}: {why}", settings.name))));
         }
 
         let foreseen = sink
             .foresee(&Vec::from_iter(first.iter().chain(&last).flat_map(Part::records)))
             .map_err(refused_ddl)?;
-        let altered = foreseen.as_ref().map_or(sink, |foreseen| &foreseen.sink);
-        let bad = bad.filter(|_| {
-            settings.bad_records_max.is_some() && all_bad::<S, K>(altered, settings, &last).is_some()
-        });
+        let altered = foreseen.as_ref().map_or(sink, |foreseen| &*foreseen.sink);
+        let bad =
+            bad.filter(|_| settings.bad_records_max.is_some() && all_bad(altered, settings, &last).is_some());
         Ok(bad.and_then(|(count, bad)| refuse(settings, topic, count, &bad).err()))
     }
 
@@ -241,17 +234,14 @@ impl<K> Sampler<K> {
     }
 
     /// Reads the first records of these ranges, and fetches the schemas that the sink looks up for them.
-    async fn read<S: Store>(&self, topic: &str, ranges: &[PartitionRange]) -> Result<Vec<Part>, Failure>
-    where
-        K: Sink<S>,
-    {
+    async fn read(&self, topic: &str, ranges: &[PartitionRange]) -> Result<Vec<Part>, Failure> {
         let (settings, sink) = (&self.settings, &*self.sink);
         let read = self.monitor.sample(&settings.group, ranges, SAMPLED, settings.schemas.is_glue());
         let parts = in_time(async { read.await.map_err(starts::from_kafka) }).await?;
         settings.schemas.serve(&parts);
         if settings.schemas.has_registry() {
             let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
-            let ask = || drop((sink.account(topic, &records), all_bad::<S, K>(sink, settings, &parts)));
+            let ask = || drop((sink.account(topic, &records), all_bad(sink, settings, &parts)));
             let mut budget = self.schema_budget.lock().await;
             let began = Instant::now();
             let fetched = tokio::time::timeout(*budget, settings.schemas.answer(&records, ask)).await;
@@ -274,8 +264,8 @@ async fn in_time<T>(request: impl Future<Output = Result<T, Failure>>) -> Result
 }
 
 /// Logs warnings about the sampled records. If all of them are bad, returns their number and the first error.
-fn warn_about_sample<S: Store, K: Sink<S>>(
-    sink: &K,
+fn warn_about_sample(
+    sink: &dyn OpenSink,
     settings: &SinkConfig,
     topic: &str,
     first: &[Part],
@@ -291,13 +281,13 @@ fn warn_about_sample<S: Store, K: Sink<S>>(
         tracing::debug!(topic, "{topic}: field paths in its next records: {}", there.join(", "));
     }
     account.about_sample().iter().for_each(|diagnostic| diagnostic.log(topic));
-    let bad = all_bad::<S, K>(sink, settings, first)?;
+    let bad = all_bad(sink, settings, first)?;
     tracing::warn!(topic, "{topic}: all of its next {} records are bad. The first is {bad}", records.len());
     Some((records.len(), bad))
 }
 
 /// Returns the finding with which these records fail `check`, such as the lack of a schema.
-fn failed_check<S: Store, K: Sink<S>>(sink: &K, topic: &str, parts: &[Part]) -> Option<Diagnostic> {
+fn failed_check(sink: &dyn OpenSink, topic: &str, parts: &[Part]) -> Option<Diagnostic> {
     sink.account(topic, &Vec::from_iter(parts.iter().flat_map(Part::records)))?.failure().cloned()
 }
 
@@ -317,7 +307,7 @@ fn refuse(settings: &SinkConfig, topic: &str, count: usize, bad: &BadRecord) -> 
 }
 
 /// Returns the first error if all records are bad.
-fn all_bad<S: Store, K: Sink<S>>(sink: &K, settings: &SinkConfig, parts: &[Part]) -> Option<BadRecord> {
+fn all_bad(sink: &dyn OpenSink, settings: &SinkConfig, parts: &[Part]) -> Option<BadRecord> {
     let mut first = None;
     for record in parts.iter().flat_map(Part::records) {
         let without_id = settings.dedupe.as_ref().and_then(|dedupe| dedupe.refuses(&record));

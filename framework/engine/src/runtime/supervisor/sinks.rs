@@ -16,7 +16,7 @@ use crate::model::record::TopicPartition;
 use crate::model::settings::{BadRecordsMax, SinkSettings};
 use crate::model::sink::Sink;
 use crate::model::store::Store;
-use crate::runtime::erased::{ErasedConnector, ErasedSink};
+use crate::runtime::erased::ErasedConnector;
 use crate::runtime::memory::{MemoryShare, PROCESS_BUDGET};
 use crate::runtime::metrics::GaugeRecorder;
 use crate::runtime::supervisor::live::LiveSink;
@@ -99,11 +99,12 @@ impl SinkTask {
         let start = Box::new(move |settings, share, shutdown| -> SinkFuture {
             let (store, config, live) = (store.clone(), config.clone(), shared.clone());
             Box::pin(async move {
-                let outcome =
-                    supervise::<_, ErasedSink>(settings, share, store.clone(), config, live, shutdown).await;
+                let outcome = supervise(settings, share, store.clone(), config, live, shutdown).await;
 
                 // A database that has not answered a COMMIT must not delay the end any further.
-                if !matches!(outcome, SinkOutcome::DrainPassed) {
+                if !matches!(outcome, SinkOutcome::DrainPassed)
+                    && let Some(store) = store.built_in()
+                {
                     store.on_sink_end().await;
                 }
                 outcome

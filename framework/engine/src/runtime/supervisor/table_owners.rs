@@ -15,10 +15,10 @@ use std::time::Duration;
 use crate::clients::kafka::Monitor;
 use crate::config::SinkConfig;
 use crate::model::error::{Failure, SinkError};
-use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::tables::{GroupTargetTable, TableOwners, target_tables};
 use crate::model::topics::Topics;
+use crate::runtime::erased::{ErasedStore, OpenSink};
 use crate::util::manual::REBUILDING;
 
 /// The time between two checks of a running sink.
@@ -61,11 +61,11 @@ impl TableFilledByOtherGroup {
 
 /// Refuses a start that would lose or duplicate rows because of another group. `targets` has the target of
 /// each topic. Nothing is written unless `may_record` is set.
-pub(super) async fn refuse_conflicts<S: Store, K: Sink<S>>(
+pub(super) async fn refuse_conflicts(
     settings: &SinkConfig,
-    store: &S,
+    store: &ErasedStore,
     monitor: &Monitor,
-    sink: &K,
+    sink: &dyn OpenSink,
     targets: &[(Arc<str>, String)],
     may_record: bool,
 ) -> Result<(), Failure> {
@@ -98,12 +98,12 @@ pub async fn refuse_swapped<S: Store>(store: &S, group: &str, topic: &str) -> Re
     }
 }
 
-pub(super) async fn would_duplicate<S: Store, K: Sink<S>>(
-    store: &S,
-    sink: &K,
+pub(super) async fn would_duplicate(
+    store: &ErasedStore,
+    sink: &dyn OpenSink,
     topic: &str,
 ) -> Result<bool, Failure> {
-    let mut tx = store.begin(store.connect().await?, K::statements_on(store)).await?;
+    let mut tx = store.begin(store.connect().await?, sink.connector().statements).await?;
     let holds_rows = sink.holds_rows(&mut tx, topic).await;
     store.rollback(tx).await;
     holds_rows.map_err(|error| match error {
@@ -135,15 +135,15 @@ impl SwapGuard {
 
     /// Fails if a table that a newly opened sink has just read is swapped. The sink has read the tables of
     /// those `topics` that are not in `known`.
-    pub(crate) async fn check<S: Store, K: Sink<S>>(
+    pub(crate) async fn check(
         &self,
-        store: &S,
-        sink: &K,
+        store: &ErasedStore,
+        sink: &dyn OpenSink,
         topics: &BTreeSet<String>,
         known: &BTreeSet<String>,
     ) -> Result<(), Failure> {
         // A custom sink is opened for each connection, and rarely has a table as its target.
-        if !K::is_built_in_on(store) && !self.suspects(topics) {
+        if !sink.connector().is_built_in() && !self.suspects(topics) {
             return Ok(());
         }
 

@@ -11,7 +11,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::Statements;
 use crate::model::batch::{Batch, EncodingResult};
 use crate::model::custom_sink::stray_commit;
 use crate::model::error::{BadRecord, Class, Failure, SinkError};
@@ -20,11 +19,12 @@ use crate::model::inbox::DedupePlan;
 use crate::model::recorded_keys::check_and_record_keys;
 use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
-use crate::model::sink::Sink;
 use crate::model::store::{Step, Store};
+use crate::runtime::erased::{ErasedConfig, ErasedHandle, ErasedStore, OpenSink};
 use crate::runtime::supervisor::SwapGuard;
 use crate::runtime::writer::gate::CommitGate;
 use crate::runtime::writer::inbox::DedupeState;
+use crate::runtime::writer::opening::open_erased;
 use crate::runtime::writer::transaction::{
     PhaseDurations, TransactionEnd, TransactionOutcome, run_transaction,
 };
@@ -38,42 +38,30 @@ pub type ConfigSource<C> = Arc<dyn Fn() -> Result<C, Failure> + Send + Sync>;
 
 /// A database session, and the sink that was opened on it.
 #[doc(hidden)]
-pub struct SinkConnection<S: Store, K> {
-    pub session: S::Session,
-    pub sink: OpenedSink<K>,
+pub struct SinkConnection {
+    pub session: ErasedHandle,
+    pub sink: OpenedSink,
 }
 
 /// An open sink, with the topics that it was opened for and a number that distinguishes it from earlier
 /// instances.
+#[derive(Clone)]
 #[doc(hidden)]
-pub struct OpenedSink<K> {
-    pub sink: Arc<K>,
+pub struct OpenedSink {
+    pub sink: Arc<dyn OpenSink>,
     pub topics: Arc<BTreeSet<String>>,
     pub number: u64,
-    /// The name of the connector, for messages.
-    pub kind: &'static str,
-    /// Whether this is a built-in sink, which judges each record independently of the rest of its batch.
-    pub is_built_in: bool,
 }
 
-impl<K> Clone for OpenedSink<K> {
-    fn clone(&self) -> Self {
-        Self { sink: Arc::clone(&self.sink), topics: Arc::clone(&self.topics), ..*self }
-    }
-}
-
-impl<K> OpenedSink<K> {
+impl OpenedSink {
     /// Encodes a batch. If this instance has already encoded it, returns the earlier result.
-    pub fn encode<S: Store>(&self, batch: &mut Batch) -> Result<(), SinkError>
-    where
-        K: Sink<S>,
-    {
+    pub fn encode(&self, batch: &mut Batch) -> Result<(), SinkError> {
         if let Some(earlier) = &batch.last_encoding
             && earlier.sink_number == self.number
         {
             return earlier.verdict.clone().map_err(SinkError::Bad);
         }
-        if let Some(records) = self.confirm_bad_records::<S>(batch) {
+        if let Some(records) = self.confirm_bad_records(batch) {
             return self.remember_verdict(batch, Err(records));
         }
 
@@ -81,8 +69,8 @@ impl<K> OpenedSink<K> {
         // connector.
         let encoding = AssertUnwindSafe(|| self.sink.encode(batch));
         let encoded = catch_unwind(encoding).unwrap_or_else(|_| {
-            Err(Failure::fatal(format!("the connector {:?} panicked while it encoded a batch", self.kind))
-                .into())
+            let kind = self.sink.connector().kind;
+            Err(Failure::fatal(format!("the connector {kind:?} panicked while it encoded a batch")).into())
         });
 
         // If the sink has looked up a schema that is not fetched yet, its result cannot be trusted.
@@ -119,11 +107,9 @@ impl<K> OpenedSink<K> {
 
     /// Encodes only the records that an earlier instance has found bad, and returns them if they all still
     /// are. This saves encoding the other records, which happens anyway once the bad ones are taken out.
-    fn confirm_bad_records<S: Store>(&self, batch: &Batch) -> Option<Vec<BadRecord>>
-    where
-        K: Sink<S>,
-    {
-        if !self.is_built_in {
+    fn confirm_bad_records(&self, batch: &Batch) -> Option<Vec<BadRecord>> {
+        // Only a built-in sink judges each record independently of the rest of its batch.
+        if !self.sink.connector().is_built_in() {
             return None;
         }
 
@@ -131,7 +117,7 @@ impl<K> OpenedSink<K> {
         let Err(earlier_bad) = &earlier.verdict else { return None };
 
         // The reduced batch has no `last_encoding`, so this recursion ends after one level.
-        match self.encode::<S>(&mut batch.with_only(earlier_bad)) {
+        match self.encode(&mut batch.with_only(earlier_bad)) {
             Err(SinkError::Bad(records)) if records.len() == earlier_bad.len() => Some(records),
             _ => None,
         }
@@ -140,9 +126,9 @@ impl<K> OpenedSink<K> {
 
 /// Everything that one transaction needs, except for the connection.
 #[doc(hidden)]
-pub struct WriteAttempt<S: Store, K: Sink<S>> {
-    pub store: Arc<S>,
-    pub config: ConfigSource<K::Config>,
+pub struct WriteAttempt {
+    pub store: Arc<ErasedStore>,
+    pub config: ErasedConfig,
     pub batch: Batch,
     /// How the stored offset of each partition in the batch must change.
     pub steps: Vec<Step>,
@@ -160,23 +146,23 @@ pub struct WriteAttempt<S: Store, K: Sink<S>> {
     /// The number to give to a sink that this attempt opens.
     pub next_sink_number: u64,
     /// The sink that the attempt used. The writer encodes the next batch with it.
-    pub sink: Option<OpenedSink<K>>,
+    pub sink: Option<OpenedSink>,
     /// The duration of each phase of the transaction.
     pub took: PhaseDurations,
 }
 
 /// The result of [`WriteAttempt::run`].
 #[doc(hidden)]
-pub struct EndedAttempt<S: Store, K: Sink<S>> {
-    pub attempt: WriteAttempt<S, K>,
+pub struct EndedAttempt {
+    pub attempt: WriteAttempt,
     /// The connection, if the next attempt can use it.
-    pub connection: Option<SinkConnection<S, K>>,
+    pub connection: Option<SinkConnection>,
     pub outcome: TransactionOutcome,
 }
 
-impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
+impl WriteAttempt {
     /// Tries to write the batch, on the previous attempt's `connection` if that is still usable.
-    pub async fn run(mut self, connection: Option<SinkConnection<S, K>>) -> EndedAttempt<S, K> {
+    pub async fn run(mut self, connection: Option<SinkConnection>) -> EndedAttempt {
         let SinkConnection { session, sink } = match self.prepare_connection(connection).await {
             Ok(connection) => connection,
             Err(outcome) => return EndedAttempt { attempt: self, connection: None, outcome },
@@ -195,8 +181,8 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// Returns a connection whose sink and tables are ready for the batch, unless the attempt is withdrawn.
     async fn prepare_connection(
         &mut self,
-        connection: Option<SinkConnection<S, K>>,
-    ) -> Result<SinkConnection<S, K>, TransactionOutcome> {
+        connection: Option<SinkConnection>,
+    ) -> Result<SinkConnection, TransactionOutcome> {
         let connection = tokio::select! {
             biased;
             result = self.ensure_connected(connection) => result.map_err(TransactionOutcome::RolledBack),
@@ -208,12 +194,12 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// Encodes the batch if necessary, and writes it together with the new event ids of `dedupe_plan`.
     pub(super) async fn encode_and_write(
         &mut self,
-        sink: &OpenedSink<K>,
-        session: S::Session,
+        sink: &OpenedSink,
+        session: ErasedHandle,
         dedupe_plan: &DedupePlan,
-    ) -> TransactionEnd<S::Session> {
+    ) -> TransactionEnd<ErasedHandle> {
         let began = Instant::now();
-        if let Err(error) = sink.encode::<S>(&mut self.batch) {
+        if let Err(error) = sink.encode(&mut self.batch) {
             return self.end_for_encoding_error(error, session);
         }
 
@@ -241,7 +227,11 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     }
 
     /// Ends the attempt before its transaction has begun, because the batch could not be encoded.
-    fn end_for_encoding_error(&self, error: SinkError, session: S::Session) -> TransactionEnd<S::Session> {
+    fn end_for_encoding_error(
+        &self,
+        error: SinkError,
+        session: ErasedHandle,
+    ) -> TransactionEnd<ErasedHandle> {
         if are_unfetched(self.batch.parts()) {
             return TransactionEnd::with_session(TransactionOutcome::SchemasMissing, session);
         }
@@ -272,9 +262,9 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// is halved. A plain retry would open a new sink, which would take just as long to encode the batch.
     async fn session_after_encoding(
         &self,
-        session: S::Session,
+        session: ErasedHandle,
         encoding: Duration,
-    ) -> Result<S::Session, Failure> {
+    ) -> Result<ErasedHandle, Failure> {
         if encoding < LONG_ENCODE {
             return Ok(session);
         }
@@ -296,8 +286,8 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// Returns the given connection or a new one, with the sink opened for all topics of the batch.
     pub(super) async fn ensure_connected(
         &self,
-        connection: Option<SinkConnection<S, K>>,
-    ) -> Result<SinkConnection<S, K>, Failure> {
+        connection: Option<SinkConnection>,
+    ) -> Result<SinkConnection, Failure> {
         let mut topics = self.batch_topics();
         if let Some(SinkConnection { session, sink }) = connection
             && let Some(session) = self.session_for_open_sink(session).await?
@@ -332,27 +322,24 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// Returns a session on which the open sink can continue. If this one is lost, a built-in sink gets a new
     /// one. A custom sink gets `None`, because it may rely on the state of its session, such as a temporary
     /// table, and has to be opened again.
-    async fn session_for_open_sink(&self, session: S::Session) -> Result<Option<S::Session>, Failure> {
+    async fn session_for_open_sink(&self, session: ErasedHandle) -> Result<Option<ErasedHandle>, Failure> {
         match self.session_if_alive(session).await {
-            None if K::is_built_in_on(&self.store) => self.connect().await.map(Some),
+            None if self.config.connector.is_built_in() => self.connect().await.map(Some),
             session => Ok(session),
         }
     }
 
-    async fn connect(&self) -> Result<S::Session, Failure> {
+    async fn connect(&self) -> Result<ErasedHandle, Failure> {
         let connected = tokio::time::timeout(self.call_max, self.store.connect()).await;
         connected.map_err(|_| connect_timeout())?.map_err(as_transient_refusal)
     }
 
     /// Returns the session unless it has lost its connection since it was last used.
-    async fn session_if_alive(&self, session: S::Session) -> Option<S::Session> {
+    async fn session_if_alive(&self, session: ErasedHandle) -> Option<ErasedHandle> {
         tokio::time::timeout(self.call_max, self.store.rested(session)).await.ok().flatten()
     }
 
-    async fn connect_and_open_sink(
-        &self,
-        topics: &BTreeSet<String>,
-    ) -> Result<SinkConnection<S, K>, Failure> {
+    async fn connect_and_open_sink(&self, topics: &BTreeSet<String>) -> Result<SinkConnection, Failure> {
         let session = self.connect().await?;
         self.open_sink(session, None, topics).await
     }
@@ -360,74 +347,33 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// Opens a new instance of the sink. It may reuse the table definitions that `previous_sink` has read.
     async fn open_sink(
         &self,
-        session: S::Session,
-        previous_sink: Option<&OpenedSink<K>>,
+        session: ErasedHandle,
+        previous_sink: Option<&OpenedSink>,
         topics: &BTreeSet<String>,
-    ) -> Result<SinkConnection<S, K>, Failure> {
+    ) -> Result<SinkConnection, Failure> {
         let opening = async {
-            let config = (self.config)().map_err(as_transient_refusal)?;
+            let config = self.config.read().map_err(as_transient_refusal)?;
             let reused = previous_sink.map(|previous| &*previous.sink);
-            let (session, sink) = open_reusing::<S, K>(&self.store, session, reused, config, topics).await?;
+            let (session, sink) = open_erased(&self.store, session, reused, config, topics).await?;
 
             if let Some(swaps) = &self.swaps {
                 let known = previous_sink.map(|previous| Arc::clone(&previous.topics)).unwrap_or_default();
-                swaps.check(&*self.store, &sink, topics, &known).await?;
+                swaps.check(&self.store, &*sink, topics, &known).await?;
             }
-            refuse_own_hazards(&sink, topics)?;
-            check_and_record_keys(&*self.store, &sink, topics).await?;
+            refuse_own_hazards(sink.facts(), topics)?;
+            check_and_record_keys(&*self.store, sink.facts(), topics).await?;
             Ok((session, sink))
         };
         let opened = tokio::time::timeout(self.call_max, opening).await.map_err(|_| connect_timeout())?;
         let (session, sink) = opened.map_err(as_table_failure)?;
 
         let sink = OpenedSink {
-            sink: Arc::new(sink),
+            sink: Arc::from(sink),
             topics: Arc::new(topics.clone()),
             number: self.next_sink_number,
-            kind: K::kind_on(&self.store),
-            is_built_in: K::is_built_in_on(&self.store),
         };
         Ok(SinkConnection { session, sink })
     }
-}
-
-/// Opens a sink within a transaction that is rolled back.
-pub async fn open_on<S: Store, K: Sink<S>>(
-    store: &Arc<S>,
-    session: S::Session,
-    config: K::Config,
-    topics: &BTreeSet<String>,
-) -> Result<(S::Session, K), Failure> {
-    open_reusing(store, session, None, config, topics).await
-}
-
-/// Does the same as [`open_on`], but extends `previous_sink` if there is one.
-async fn open_reusing<S: Store, K: Sink<S>>(
-    store: &Arc<S>,
-    session: S::Session,
-    previous_sink: Option<&K>,
-    config: K::Config,
-    topics: &BTreeSet<String>,
-) -> Result<(S::Session, K), Failure> {
-    // This tells the store that a custom sink may leave anything in its session.
-    let statements = if K::is_built_in_on(store) { K::statements_on(store) } else { Statements::Foreign };
-    let mut tx = store.begin_plain(session, statements).await?;
-
-    let topics: Vec<String> = topics.iter().cloned().collect();
-    let opened = match previous_sink {
-        Some(previous_sink) => previous_sink.open_more(config, &topics, &mut tx).await,
-        None => K::open(config, &topics, &mut tx).await,
-    };
-    let session = store.rollback(tx).await;
-
-    let sink = opened.map_err(|error| match error {
-        SinkError::Failed(failure) => failure,
-        SinkError::Bad(_) => Failure::fatal("the connector reported bad records while it was being opened"),
-    })?;
-    let session = session.ok_or_else(|| {
-        Failure::new(Class::Transient, "the connection was lost while the sink was being opened")
-    })?;
-    Ok((session, sink))
 }
 
 fn connect_timeout() -> Failure {

@@ -11,8 +11,6 @@ use std::sync::Arc;
 
 use crate::model::batch::{Batch, Part, StatementId};
 use crate::model::error::Class;
-use crate::model::sink::Sink;
-use crate::model::store::Store;
 use crate::model::suspicion::SuspectedCause;
 use crate::runtime::writer::attempt::{SinkConnection, WriteAttempt};
 use crate::runtime::writer::state::{ExaminationFinding, OtherRecordsEvidence};
@@ -25,7 +23,7 @@ const TRIALS: u32 = 16;
 const CANDIDATES_MAX: usize = 10_000;
 
 /// The connection if it can be used again, and the records that were found to fail alone.
-pub(super) type ExaminationResult<S, K> = (Option<SinkConnection<S, K>>, Vec<ExaminationFinding>);
+pub(super) type ExaminationResult = (Option<SinkConnection>, Vec<ExaminationFinding>);
 
 /// The result of writing one record.
 #[derive(PartialEq, Eq)]
@@ -40,19 +38,19 @@ enum SingleRecordResult {
 /// The examination cannot continue, for example because the connection was lost or other records fail too.
 struct ExaminationAborted;
 
-struct RecordExamination<S: Store, K: Sink<S>> {
-    attempt: WriteAttempt<S, K>,
-    connection: Option<SinkConnection<S, K>>,
+struct RecordExamination {
+    attempt: WriteAttempt,
+    connection: Option<SinkConnection>,
     /// The parts from which controls are taken.
     parts: Vec<Part>,
 }
 
 /// Examines the records of the attempt's batch. Controls come from that batch and from `others`.
-pub(super) async fn examine<S: Store, K: Sink<S>>(
-    attempt: WriteAttempt<S, K>,
-    connection: Option<SinkConnection<S, K>>,
+pub(super) async fn examine(
+    attempt: WriteAttempt,
+    connection: Option<SinkConnection>,
     others: Vec<Part>,
-) -> ExaminationResult<S, K> {
+) -> ExaminationResult {
     let parts = attempt.batch.parts();
     let suspects: Vec<Part> = parts
         .iter()
@@ -70,7 +68,7 @@ pub(super) async fn examine<S: Store, K: Sink<S>>(
     (examination.connection, findings)
 }
 
-impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
+impl RecordExamination {
     /// Returns a finding if the record fails alone and no comparison speaks against it being the cause.
     async fn judge(&mut self, suspect: &Part) -> Result<Option<ExaminationFinding>, ExaminationAborted> {
         let SingleRecordResult::Failed(code) = self.write(suspect).await? else { return Ok(None) };
@@ -148,7 +146,7 @@ impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
     /// name its statements is assumed to have one for values and one for tombstones.
     fn statements(&self, record: &Part) -> Option<Vec<StatementId>> {
         let mut batch = batch_of(record);
-        self.attempt.sink.as_ref()?.encode::<S>(&mut batch).ok()?;
+        self.attempt.sink.as_ref()?.encode(&mut batch).ok()?;
         let has_value = record.records().all(|record| record.value().is_some());
         let assumed = [(0, if has_value { "value" } else { "tombstone" })];
         Some(batch.statements().unwrap_or(&assumed).to_vec())
@@ -167,7 +165,7 @@ impl<S: Store, K: Sink<S>> RecordExamination<S, K> {
         };
 
         self.attempt.sink = Some(sink.clone());
-        if sink.encode::<S>(&mut self.attempt.batch).is_err() {
+        if sink.encode(&mut self.attempt.batch).is_err() {
             self.connection = Some(SinkConnection { session, sink });
             return Ok(SingleRecordResult::Irrelevant);
         }

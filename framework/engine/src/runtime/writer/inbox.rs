@@ -8,8 +8,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::model::inbox::{self, BatchEventIds, DedupeOptions, StoredEventIds};
-use crate::model::sink::{Sink, Statements};
+use crate::model::sink::Statements;
 use crate::model::store::Store;
+use crate::runtime::erased::{ErasedHandle, ErasedStore};
 use crate::runtime::metrics::emit;
 use crate::runtime::writer::attempt::{OpenedSink, WriteAttempt};
 use crate::runtime::writer::transaction::{TransactionEnd, TransactionOutcome, abandon_session};
@@ -47,14 +48,14 @@ impl DedupeState {
     }
 }
 
-impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
+impl WriteAttempt {
     /// Writes the batch without the records whose event id is stored already or occurs earlier in the batch.
     pub(super) async fn write_without_duplicates(
         &mut self,
         inbox: &DedupeState,
-        sink: &OpenedSink<K>,
-        mut session: S::Session,
-    ) -> TransactionEnd<S::Session> {
+        sink: &OpenedSink,
+        mut session: ErasedHandle,
+    ) -> TransactionEnd<ErasedHandle> {
         let ids = match BatchEventIds::of(&self.batch, &inbox.dedupe, &inbox.group) {
             Ok(ids) => ids,
             Err(without) => return TransactionEnd::with_session(TransactionOutcome::Bad(without), session),
@@ -62,7 +63,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
 
         // A record that cannot be encoded never gets as far as inserting its id, yet it is not bad if it is a
         // duplicate. So an encoding error also requires a lookup.
-        let mut must_look_up = inbox.should_look_up_first() || sink.encode::<S>(&mut self.batch).is_err();
+        let mut must_look_up = inbox.should_look_up_first() || sink.encode(&mut self.batch).is_err();
         for _ in 0..ROUNDS {
             let mut known = StoredEventIds::new();
             if must_look_up && !ids.0.is_empty() {
@@ -96,10 +97,10 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// batch is encoded again.
     async fn look(
         &self,
-        session: S::Session,
+        session: ErasedHandle,
         ids: &BatchEventIds,
-    ) -> Result<(StoredEventIds, S::Session), TransactionOutcome> {
-        let id = S::session_id(&session);
+    ) -> Result<(StoredEventIds, ErasedHandle), TransactionOutcome> {
+        let id = ErasedStore::session_id(&session);
         let looking = async {
             let mut tx = self.store.begin(session, Statements::Known).await?;
             let known = inbox::of(&*self.store)?.look(&mut tx, &ids.0).await?;

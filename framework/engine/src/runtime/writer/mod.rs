@@ -12,6 +12,7 @@ mod examination;
 mod gate;
 mod inbox;
 mod new_fields;
+mod opening;
 mod pacer;
 mod retry_waits;
 mod run;
@@ -20,13 +21,15 @@ pub(crate) mod state;
 mod tables;
 mod transaction;
 
-pub use attempt::{ConfigSource, EndedAttempt, SinkConnection, WriteAttempt, open_on};
+pub use attempt::{ConfigSource, EndedAttempt, SinkConnection, WriteAttempt};
 #[cfg(test)]
 pub(crate) use buffered::BufferedCounts;
 pub(crate) use buffered::{FirstRecordTime, SharedBufferedRecords};
 pub use gate::CommitGate;
 pub use inbox::DedupeState;
 pub(crate) use new_fields::NewFieldRecorder;
+pub(crate) use opening::open_erased;
+pub use opening::open_on;
 pub(crate) use retry_waits::RetryWaits;
 pub(crate) use run::{WriterHandle, WriterInstruction, WriterMessage, WriterSettings, start};
 pub(crate) use state::{GiveUpReason, ReadInterruption, WriterReport};

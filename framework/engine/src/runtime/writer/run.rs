@@ -47,12 +47,12 @@ use crate::model::custom_sink::AfterCommitQueue;
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
 use crate::model::settings::{BadRecordsMax, BatchLimits, OnBadRecord};
-use crate::model::sink::Sink;
-use crate::model::store::{Fence, Settled, Store};
+use crate::model::store::{Fence, Settled};
+use crate::runtime::erased::{ErasedConfig, ErasedStore};
 use crate::runtime::memory::MemoryShare;
 use crate::runtime::metrics::emit::TopicMetricHandles;
 use crate::runtime::supervisor::SwapGuard;
-use crate::runtime::writer::attempt::{ConfigSource, EndedAttempt, OpenedSink, SinkConnection};
+use crate::runtime::writer::attempt::{EndedAttempt, OpenedSink, SinkConnection};
 use crate::runtime::writer::backlog::BatchBacklog;
 use crate::runtime::writer::bad_record_log::BadRecordLog;
 use crate::runtime::writer::batch_builder::BatchBuilder;
@@ -177,11 +177,11 @@ struct InDoubtBatch {
 }
 
 /// The state that a writer's thread owns.
-struct WriterLoop<S: Store, K: Sink<S>> {
+struct WriterLoop {
     /// The number of this writer among those of its sink.
     index: usize,
-    store: Arc<S>,
-    config: ConfigSource<K::Config>,
+    store: Arc<ErasedStore>,
+    config: ErasedConfig,
     settings: WriterSettings,
     /// Each message is sent with the writer's `index`.
     to_supervisor: UnboundedSender<(usize, WriterMessage)>,
@@ -202,16 +202,16 @@ struct WriterLoop<S: Store, K: Sink<S>> {
     /// The requests for the leader epochs of partition ends.
     end_lookups: JoinSet<EndLookup>,
 
-    attempt_task: Option<JoinHandle<EndedAttempt<S, K>>>,
-    examination_task: Option<JoinHandle<ExaminationResult<S, K>>>,
+    attempt_task: Option<JoinHandle<EndedAttempt>>,
+    examination_task: Option<JoinHandle<ExaminationResult>>,
     settle_task: Option<JoinHandle<Result<Vec<Settled>, Failure>>>,
     /// Withdraws the running attempt or examination, unless COMMIT has been sent.
     gate: Arc<CommitGate>,
 
     /// The connection, while no task is using it.
-    connection: Option<SinkConnection<S, K>>,
+    connection: Option<SinkConnection>,
     /// The sink that the last attempt used. The next batch is encoded with it in advance.
-    sink: Option<OpenedSink<K>>,
+    sink: Option<OpenedSink>,
     /// The number that the last task was given for a sink that it opens. Each task gets a new one.
     last_sink_number: u64,
     /// Whether the sink must be opened again on the current connection.
@@ -248,11 +248,11 @@ struct WriterLoop<S: Store, K: Sink<S>> {
 }
 
 /// The event that woke the writer's loop.
-enum WriterWakeup<S: Store, K: Sink<S>> {
+enum WriterWakeup {
     /// Holds `None` if the supervisor has closed the channel.
     Instruction(Option<WriterInstruction>),
-    AttemptEnded(Box<Result<EndedAttempt<S, K>, JoinError>>),
-    ExaminationEnded(Box<Result<ExaminationResult<S, K>, JoinError>>),
+    AttemptEnded(Box<Result<EndedAttempt, JoinError>>),
+    ExaminationEnded(Box<Result<ExaminationResult, JoinError>>),
     SettleEnded(Result<Result<Vec<Settled>, Failure>, JoinError>),
     EndLookup(Result<EndLookup, JoinError>),
     QueueReadable,
@@ -260,7 +260,7 @@ enum WriterWakeup<S: Store, K: Sink<S>> {
     Tick,
 }
 
-impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+impl WriterLoop {
     /// Runs the loop until the supervisor ends the writer. `heartbeat` shows it that the loop is not stuck.
     async fn run(
         mut self,
@@ -320,7 +320,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         instructions: &mut UnboundedReceiver<WriterInstruction>,
         queue_fd: &AsyncFd<std::os::fd::OwnedFd>,
         is_draining: bool,
-    ) -> WriterWakeup<S, K> {
+    ) -> WriterWakeup {
         let deadline = self.next_deadline();
         let may_drain = self.may_drain();
 
@@ -350,7 +350,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
     /// Tells the pacer, which spaces out small transactions, how long the offsets took to advance, or that
     /// the attempt has lost its connection.
-    fn inform_pacer(&mut self, result: &Result<EndedAttempt<S, K>, JoinError>) {
+    fn inform_pacer(&mut self, result: &Result<EndedAttempt, JoinError>) {
         let pacer = &mut self.batch_builder.pacer;
         let Ok(ended) = result else { return pacer.disconnected() };
 
@@ -502,7 +502,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     /// occur again and are handled when the batch is written.
     fn encode_ahead(&mut self) {
         if let (Some(batch), Some(sink)) = (self.backlog.front_mut(), &self.sink) {
-            let _ = sink.encode::<S>(batch);
+            let _ = sink.encode(batch);
         }
     }
 

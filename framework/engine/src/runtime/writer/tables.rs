@@ -2,16 +2,15 @@
 
 use super::attempt::{OpenedSink, SinkConnection, WriteAttempt};
 use super::transaction::TransactionOutcome;
-use crate::model::store::Store;
 use crate::model::tables::{self, Managed, TablePreparation};
-use crate::{Class, Sink, SinkError};
+use crate::{Class, SinkError};
 
-impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
+impl WriteAttempt {
     /// Returns the connection once the sink's tables exist and have all columns that the batch needs.
     pub(super) async fn create_or_alter_tables(
         &mut self,
-        mut connection: SinkConnection<S, K>,
-    ) -> Result<SinkConnection<S, K>, TransactionOutcome> {
+        mut connection: SinkConnection,
+    ) -> Result<SinkConnection, TransactionOutcome> {
         let mut rounds = TablePreparation::default();
         while !self.is_ready(&connection.sink, &mut rounds).await? {
             // All sinks that one attempt opens have the same number, so the cached encoding must be cleared.
@@ -27,7 +26,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
 
     async fn is_ready(
         &mut self,
-        sink: &OpenedSink<K>,
+        sink: &OpenedSink,
         rounds: &mut TablePreparation,
     ) -> Result<bool, TransactionOutcome> {
         let mut managed: Vec<Managed> =
@@ -40,7 +39,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         // An existing table is recorded once per new sink. A missing table must not block other topics.
         managed.retain(|table| if table.exists { is_new } else { topics.contains(&table.topic) });
 
-        let needed = match sink.encode::<S>(&mut self.batch) {
+        let needed = match sink.encode(&mut self.batch) {
             Err(SinkError::Failed(failure))
                 if matches!(failure.class, Class::StaleCatalog | Class::SickObject) =>
             {
@@ -57,7 +56,8 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
         };
 
         let tables = tables::of(&*self.store).map_err(TransactionOutcome::RolledBack)?;
-        let is_ready = self.call("making tables", rounds.is_ready::<S, K>(&*tables, &managed, needed)).await;
+        let needed = needed.as_ref().map(|needed| needed.with_facts(|sink| sink.facts()));
+        let is_ready = self.call("making tables", rounds.is_ready(&*tables, &managed, needed)).await;
         self.batch.added_columns.append(&mut rounds.added_columns);
         is_ready?.map_err(TransactionOutcome::RolledBack)
     }

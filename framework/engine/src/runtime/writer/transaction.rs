@@ -20,8 +20,8 @@ use crate::model::error::{BadRecord, Class, CommitFailure, Failure, FailureCause
 use crate::model::inbox::{self, EventIdEntry};
 use crate::model::record::TopicPartition;
 use crate::model::schemas::are_unfetched;
-use crate::model::sink::Sink;
-use crate::model::store::{Store, begin_for};
+use crate::model::store::Store;
+use crate::runtime::erased::{ErasedHandle, ErasedSessionId, ErasedStore, OpenSink};
 use crate::runtime::writer::attempt::WriteAttempt;
 
 /// What errors call the phases `advance` and `guard`.
@@ -123,15 +123,15 @@ enum Abort {
 }
 
 /// Runs one transaction, and records the duration of its phases in `took`.
-pub(super) async fn run_transaction<S: Store, K: Sink<S>>(
-    attempt: &WriteAttempt<S, K>,
-    sink: &K,
-    session: S::Session,
+pub(super) async fn run_transaction(
+    attempt: &WriteAttempt,
+    sink: &dyn OpenSink,
+    session: ErasedHandle,
     event_ids: &[EventIdEntry],
     took: &mut PhaseDurations,
-) -> TransactionEnd<S::Session> {
+) -> TransactionEnd<ErasedHandle> {
     let store = &attempt.store;
-    let session_id = S::session_id(&session);
+    let session_id = ErasedStore::session_id(&session);
     let mut tx = match attempt.begin(sink, session, &session_id).await {
         Ok(tx) => tx,
         Err(outcome) => return TransactionEnd::without_session(outcome),
@@ -152,13 +152,13 @@ pub(super) async fn run_transaction<S: Store, K: Sink<S>>(
 }
 
 /// Runs a transaction up to its COMMIT and rolls it back, to find out whether its records can be written.
-pub(super) async fn run_trial<S: Store, K: Sink<S>>(
-    attempt: &WriteAttempt<S, K>,
-    sink: &K,
-    session: S::Session,
-) -> TrialEnd<S::Session> {
+pub(super) async fn run_trial(
+    attempt: &WriteAttempt,
+    sink: &dyn OpenSink,
+    session: ErasedHandle,
+) -> TrialEnd<ErasedHandle> {
     let store = &attempt.store;
-    let session_id = S::session_id(&session);
+    let session_id = ErasedStore::session_id(&session);
     let mut tx = match attempt.begin(sink, session, &session_id).await {
         Ok(tx) => tx,
         Err(outcome) => return TrialEnd { result: Err(outcome), reusable_session: None },
@@ -207,15 +207,15 @@ async fn end_early<S: Store>(
     }
 }
 
-impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
+impl WriteAttempt {
     /// Begins a transaction. If that fails, the session is lost.
     async fn begin(
         &self,
-        sink: &K,
-        session: S::Session,
-        session_id: &S::SessionId,
-    ) -> Result<S::Tx, TransactionOutcome> {
-        match self.call("BEGIN", begin_for(&*self.store, sink, session)).await {
+        sink: &dyn OpenSink,
+        session: ErasedHandle,
+        session_id: &ErasedSessionId,
+    ) -> Result<ErasedHandle, TransactionOutcome> {
+        match self.call("BEGIN", sink.transaction_kind().begin(&*self.store, session)).await {
             Ok(result) => result.map_err(|failure| TransactionOutcome::RolledBack(failure.context("BEGIN"))),
             Err(cancelled) => {
                 abandon_session(&self.store, session_id.clone());
@@ -227,8 +227,8 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// Does everything between BEGIN and COMMIT, and returns the record counts of each topic.
     async fn run_statements(
         &self,
-        sink: &K,
-        tx: &mut S::Tx,
+        sink: &dyn OpenSink,
+        tx: &mut ErasedHandle,
         event_ids: &[EventIdEntry],
         took: &mut PhaseDurations,
     ) -> Result<Vec<TopicCounts>, Abort> {
@@ -240,7 +240,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     }
 
     /// Advances the stored offset of every partition in the batch, which also locks their offset rows.
-    async fn advance_offsets(&self, tx: &mut S::Tx, took: &mut PhaseDurations) -> Result<(), Abort> {
+    async fn advance_offsets(&self, tx: &mut ErasedHandle, took: &mut PhaseDurations) -> Result<(), Abort> {
         let began = Instant::now();
         let advancing = self.store.advance(tx, &self.steps);
         let result = self.call(STORING_OFFSETS, advancing).await.map_err(Abort::AbandonSession)?;
@@ -288,8 +288,8 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// Writes the event ids, the sink's rows and the dead letters. Returns what the sink says it has written.
     async fn write_rows(
         &self,
-        sink: &K,
-        tx: &mut S::Tx,
+        sink: &dyn OpenSink,
+        tx: &mut ErasedHandle,
         event_ids: &[EventIdEntry],
         took: &mut PhaseDurations,
     ) -> Result<Written, Abort> {
@@ -316,7 +316,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
 
     /// Stores the event ids. This precedes the rows, so that the target table never rejects a duplicate and a
     /// writer that waits for an id holds no lock on a target row.
-    async fn store_event_ids(&self, tx: &mut S::Tx, event_ids: &[EventIdEntry]) -> Result<(), Abort> {
+    async fn store_event_ids(&self, tx: &mut ErasedHandle, event_ids: &[EventIdEntry]) -> Result<(), Abort> {
         if event_ids.is_empty() {
             return Ok(());
         }
@@ -333,7 +333,8 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// Decides how the transaction ends after the sink has returned a failure.
     fn abort_for_failed_write(&self, failure: Failure) -> Abort {
         // If a query of custom code finds no row, that counts as a violated foreign key.
-        let failure = if K::is_built_in_on(&self.store) { failure } else { classify_missing_row(failure) };
+        let failure =
+            if self.config.connector.is_built_in() { failure } else { classify_missing_row(failure) };
         let rolled_back =
             |failure| TransactionOutcome::RolledBack(self.redact_and_add_phase("write", failure));
 
@@ -349,7 +350,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
 
     /// Stores the batch's dead letters in the same transaction. All of them must be stored, and a failure to
     /// do so is never blamed on a record.
-    async fn store_dead_letters(&self, tx: &mut S::Tx) -> Result<(), Abort> {
+    async fn store_dead_letters(&self, tx: &mut ErasedHandle) -> Result<(), Abort> {
         let letters = self.batch.dead_letters_under(self.policy);
         if letters.is_empty() {
             return Ok(());
@@ -376,15 +377,15 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     }
 
     /// Lets the store check that the connector has left the transaction intact.
-    async fn run_guard(&self, tx: &mut S::Tx, took: &mut PhaseDurations) -> Result<(), Abort> {
+    async fn run_guard(&self, tx: &mut ErasedHandle, took: &mut PhaseDurations) -> Result<(), Abort> {
         let began = Instant::now();
         let result =
             self.call(CHECKING_TRANSACTION, self.store.guard(tx)).await.map_err(Abort::AbandonSession)?;
         took.guard = began.elapsed();
         let Err(mut failure) = result else { return Ok(()) };
 
-        if !K::is_built_in_on(&self.store) {
-            failure = classify_guard_failure(failure, K::kind_on(&self.store));
+        if !self.config.connector.is_built_in() {
+            failure = classify_guard_failure(failure, self.config.connector.kind);
         }
         // The connector may have committed a part of the batch, and would do so again after a restart. A
         // stray commit is exempt, because its partitions are stored as stopped.
@@ -402,7 +403,7 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
             let message = format!(
                 "the record counts do not add up: the connector {:?} {difference}. Its write method must \
                  count each record once",
-                K::kind_on(&self.store)
+                self.config.connector.kind
             );
             Failure::fatal(message)
         })
@@ -411,10 +412,10 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     /// Sends COMMIT. It does not use [`Self::call`], because the transaction can no longer be withdrawn.
     async fn commit(
         &self,
-        tx: S::Tx,
+        tx: ErasedHandle,
         topic_counts: Vec<TopicCounts>,
         took: &mut PhaseDurations,
-    ) -> TransactionEnd<S::Session> {
+    ) -> TransactionEnd<ErasedHandle> {
         let began = Instant::now();
         let answer = tokio::time::timeout(self.call_max, self.store.commit(tx)).await;
         took.commit = began.elapsed();
@@ -453,7 +454,9 @@ impl<S: Store, K: Sink<S>> WriteAttempt<S, K> {
     fn redact_and_add_phase(&self, phase: &str, failure: Failure) -> Failure {
         let failure = failure.caused_by_writing();
         match failure.class {
-            Class::Fatal => failure.context(&format!("the connector {:?}: {phase}", K::kind_on(&self.store))),
+            Class::Fatal => {
+                failure.context(&format!("the connector {:?}: {phase}", self.config.connector.kind))
+            }
             _ => failure.context(phase),
         }
     }

@@ -89,13 +89,17 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             None => pass.log.insert(ReplayLog::new(self.settings, &pass.place, self.schemas.is_glue())?),
         };
         pass.read_until = log.open(&pass.place, &pass.history).await?.map(|start| first.max(start));
-        if pass.read_until.is_none() || !K::IS_BUILT_IN || !log.is_compacted(&pass.place.topic).await? {
+        if pass.read_until.is_none()
+            || !K::PROVENANCE.is_built_in()
+            || !log.is_compacted(&pass.place.topic).await?
+        {
             return Ok(());
         }
 
         for offsets in self.batches(letters) {
             let part = self.records(&pass.place, &offsets).await?;
-            let answers = self.ask(&part, |letter| pass.sink.has_row_key_only_in_value(letter)).await?;
+            let answers =
+                self.ask(&part, |letter| pass.sink.built_in().has_row_key_only_in_value(letter)).await?;
             for (letter, _) in part.records().zip(answers).filter(|(_, is_only_in_value)| *is_only_in_value) {
                 pass.order.expect_whole_log(letter.offset());
             }
@@ -157,14 +161,15 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             None => selected.binary_search_by_key(&letter.offset, |selected| selected.offset).is_err(),
         });
 
-        let needs_write = untried.iter().filter(|letter| letter.is_found_by_write || !K::IS_BUILT_IN);
+        let needs_write =
+            untried.iter().filter(|letter| letter.is_found_by_write || !K::PROVENANCE.is_built_in());
         let mut bad: HashSet<i64> = needs_write.map(|letter| letter.offset).collect();
 
         for offsets in self.batches(&untried) {
             let part = self.records(&pass.place, &offsets).await?;
             pass.bad_letters.begin_batch(part.records().zip(self.letter_touches(&pass.sink, &part).await?));
 
-            if K::IS_BUILT_IN {
+            if K::PROVENANCE.is_built_in() {
                 let batch = Batch::new(vec![part]);
                 let letters = Vec::from_iter(batch.records());
                 match self.schemas.answer(&letters, || pass.sink.encode(&batch).map(drop)).await? {
@@ -207,7 +212,10 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     }
 
     async fn letter_touches(&self, sink: &K, part: &Part) -> Result<Vec<Touches>, Failure> {
-        self.ask(part, |letter| sink.letter_touches(letter)).await
+        self.ask(part, |letter| {
+            sink.built_in().letter_touches(letter).unwrap_or_else(|| sink.touches(letter))
+        })
+        .await
     }
 
     /// Asks the sink about each record, and fetches the schemas that it needs for that.

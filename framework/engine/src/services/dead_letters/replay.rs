@@ -29,8 +29,10 @@ use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
 use crate::model::recorded_keys::check_keys;
 use crate::model::settings::SinkSettings;
+use crate::model::sink::ConnectorFacts;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
+use crate::model::store::built_in;
 use crate::model::tables::{self, TablePreparation};
 use crate::runtime::supervisor::preflight::refuse_other_connector;
 use crate::runtime::supervisor::refuse_swapped;
@@ -154,8 +156,9 @@ pub(super) struct PartitionReplay<K> {
 
 impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     async fn all(&mut self) -> Result<(), Failure> {
-        self.store.apply_settings(self.settings)?;
-        self.timed(refuse_other_connector::<S, K>(self.store, self.settings)).await?;
+        built_in::apply_settings(&**self.store, self.settings)?;
+        self.timed(refuse_other_connector(&**self.store, ConnectorFacts::of::<S, K>(), self.settings))
+            .await?;
         if let Some(dedupe) = self.dedupe {
             self.timed(inbox::require_same_paths(&**self.store, &self.settings.name, dedupe, true)).await?;
         }
@@ -270,8 +273,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             self.timed(open_on::<S, K>(self.store, session, (self.config)()?, &topics)).await?;
         self.session = Some(session);
 
-        refuse_own_hazards(&sink, &topics)?;
-        self.timed(check_keys(&**self.store, &sink, &topics)).await?;
+        refuse_own_hazards(sink.built_in(), &topics)?;
+        self.timed(check_keys(&**self.store, sink.built_in(), &topics)).await?;
         Ok(sink)
     }
 
@@ -286,7 +289,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         loop {
             let foreseen = self.schemas.answer(&letters, || pass.sink.foresee(&letters)).await??;
             let managed = pass.sink.managed(&pass.place.topic);
-            let is_ready = self.timed(rounds.is_ready::<S, K>(&*tables, &managed, foreseen)).await;
+            let foreseen = foreseen.as_ref().map(|foreseen| foreseen.with_facts(|sink| sink.built_in()));
+            let is_ready = self.timed(rounds.is_ready(&*tables, &managed, foreseen)).await;
 
             let added = std::mem::take(&mut rounds.added_columns);
             if let Err(failure) = self.timed(tables.record_new_fields(&added)).await {

@@ -22,9 +22,10 @@ use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
 use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
+use crate::model::sink::TransactionKind;
 use crate::model::sink::{Sink, Statements};
 use crate::model::store::events::Event;
-use crate::model::store::{Step, Store, begin_for};
+use crate::model::store::{Step, Store};
 
 impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// Writes dead letters in order. If the server rejects one without identifying it, it is found by
@@ -62,7 +63,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             // The rejection may depend on the earlier dead letters, so they are committed first.
             if let [only] = &bad[..]
                 && let Some(index @ 1..) = letters.iter().position(|letter| letter.offset == only.offset)
-                && !K::IS_BUILT_IN
+                && !K::PROVENANCE.is_built_in()
             {
                 waiting.extend([letters.split_off(index), letters]);
                 continue;
@@ -188,7 +189,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     ) -> Result<bool, SinkError> {
         let offsets: Vec<i64> = batch.records().map(|letter| letter.offset()).collect();
         let session = self.connect().await?;
-        let mut tx = self.timed(begin_for(&**self.store, &pass.sink, session)).await?;
+        let mut tx = self.timed(TransactionKind::of(&pass.sink).begin(&**self.store, session)).await?;
 
         let written = match self.take(pass, &mut tx, &offsets).await.map_err(own_table_failure)? {
             true => self
@@ -298,9 +299,9 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
         let guarded = self.timed(self.store.guard(tx)).await;
         guarded
-            .map_err(
-                |failure| if K::IS_BUILT_IN { failure } else { classify_guard_failure(failure, K::KIND) },
-            )
+            .map_err(|failure| {
+                if K::PROVENANCE.is_built_in() { failure } else { classify_guard_failure(failure, K::KIND) }
+            })
             .map_err(as_data_error)?;
 
         written.reconcile(batch, OnBadRecord::Stop).map(drop).map_err(|difference| {

@@ -15,6 +15,7 @@ use crate::model::inbox::SeenIds;
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
 use crate::model::sink::Statements;
+use crate::model::store::built_in::BuiltInStore;
 use crate::model::store::operator_rules::OffsetMove;
 use crate::model::store::other_groups::OtherGroups;
 use crate::model::store::{
@@ -71,6 +72,10 @@ impl<T: EntryTarget> Store for EntryStore<T> {
     type SessionId = ();
     type Tx = EntryTx<T>;
 
+    fn built_in(&self) -> Option<&dyn BuiltInStore> {
+        Some(self)
+    }
+
     async fn connect(&self) -> Result<(), Failure> {
         // A fatal failure prevents a start. A running sink waits after any failure of this method.
         self.entries.require_format().await.map_err(|failure| match failure.refused {
@@ -97,18 +102,6 @@ impl<T: EntryTarget> Store for EntryStore<T> {
 
     fn batch_records_max(&self) -> Option<usize> {
         self.target.batch_records_max()
-    }
-
-    fn is_volatile(&self) -> bool {
-        self.target.is_volatile()
-    }
-
-    fn apply_settings(&self, settings: &crate::model::settings::SinkSettings) -> Result<(), Failure> {
-        settings.require_group(&self.entries.group)
-    }
-
-    fn other_groups(&self) -> Option<&dyn OtherGroups> {
-        Some(&self.entries)
     }
 
     fn session_id((): &()) {}
@@ -238,6 +231,39 @@ impl<T: EntryTarget> Store for EntryStore<T> {
         Ok(entry.and_then(|entry| entry.state_reason))
     }
 
+    async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
+        self.note_epochs(&[(seen.clone(), leader_epoch)]).await
+    }
+
+    async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
+        self.entries.note_complete(marks).await
+    }
+
+    async fn let_go(&self, held: &[(TopicPartition, Fence)], why: Option<&str>) -> Result<(), Failure> {
+        let end = |_: &TopicPartition, entry: &mut PartitionEntry| {
+            if entry.has_state(StoredState::Running) || entry.has_state(StoredState::Blocked) {
+                let previous = entry.state_reason.take();
+                entry.set_state(StoredState::Ended, why.or(previous.as_deref()));
+            }
+        };
+        self.entries.edit_owned(held, &end).await
+    }
+}
+
+#[async_trait]
+impl<T: EntryTarget> BuiltInStore for EntryStore<T> {
+    fn apply_settings(&self, settings: &crate::model::settings::SinkSettings) -> Result<(), Failure> {
+        settings.require_group(&self.entries.group)
+    }
+
+    fn is_volatile(&self) -> bool {
+        self.target.is_volatile()
+    }
+
+    fn other_groups(&self) -> Option<&dyn OtherGroups> {
+        Some(&self.entries)
+    }
+
     async fn stored_identities(&self, places: &[TopicPartition]) -> Result<Vec<StoredIdentity>, Failure> {
         let keys = Vec::from_iter(places.iter().map(|place| self.entries.keys.partition(place)));
         let entries = self.entries.read_many::<PartitionEntry>(&keys).await?;
@@ -254,10 +280,6 @@ impl<T: EntryTarget> Store for EntryStore<T> {
         self.stored_identities(&self.entries.stored_partitions(None).await?).await
     }
 
-    async fn note_epoch(&self, seen: &Row, leader_epoch: i32) -> Result<(), Failure> {
-        self.note_epochs(&[(seen.clone(), leader_epoch)]).await
-    }
-
     async fn note_epochs(&self, epochs: &[(Row, i32)]) -> Result<(), Failure> {
         let owned = Vec::from_iter(epochs.iter().map(|(seen, _)| (seen.place.clone(), seen.fence)));
         let by_offset: HashMap<_, _> =
@@ -267,19 +289,5 @@ impl<T: EntryTarget> Store for EntryStore<T> {
             entry.leader_epoch = entry.leader_epoch.or(by_offset.get(&(place, entry.offset)).copied());
         };
         self.entries.edit_owned(&owned, &note).await
-    }
-
-    async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
-        self.entries.note_complete(marks).await
-    }
-
-    async fn let_go(&self, held: &[(TopicPartition, Fence)], why: Option<&str>) -> Result<(), Failure> {
-        let end = |_: &TopicPartition, entry: &mut PartitionEntry| {
-            if entry.has_state(StoredState::Running) || entry.has_state(StoredState::Blocked) {
-                let previous = entry.state_reason.take();
-                entry.set_state(StoredState::Ended, why.or(previous.as_deref()));
-            }
-        };
-        self.entries.edit_owned(held, &end).await
     }
 }

@@ -12,6 +12,7 @@ use std::collections::HashMap;
 use super::OperableStore;
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
+use crate::model::store::built_in;
 use crate::model::store::operator_rules::{CommandError, OffsetMove, ResetRequest, ResetTarget, reset_all};
 use crate::model::store::reset_guards::ResetGuards;
 
@@ -65,7 +66,7 @@ impl<S: OperableStore> GuardedReset<'_, S> {
             let epoch = *by_offset.get(&(row.place.clone(), row.offset))?;
             Some((row, epoch))
         });
-        self.store.note_epochs(&Vec::from_iter(epochs)).await
+        built_in::note_epochs(self.store, &Vec::from_iter(epochs)).await
     }
 
     async fn reset(&self) -> Result<Vec<OffsetMove>, CommandError> {

@@ -25,6 +25,7 @@ use crate::clients::kafka::receipt::{
     OPEN_WAIT, ReceiptCheckResult, RecordCommitState, TransactionReceipt, last_records,
 };
 use crate::model::batch::{Encoded, SliceBuilder};
+use crate::model::sink::Provenance;
 use crate::model::store::Store;
 use crate::runtime::supervisor::starts::from_kafka;
 use crate::{Batch, Failure, Part, Record, Sink, SinkError, Statements, Written};
@@ -91,7 +92,7 @@ pub(super) struct VerifiedOutbox<K> {
 #[async_trait]
 impl<S: Store, K: Outbox<S>> Sink<S> for VerifiedOutbox<K> {
     const KIND: &'static str = K::KIND;
-    const IS_BUILT_IN: bool = true;
+    const PROVENANCE: Provenance = Provenance::BuiltIn;
     const STATEMENTS: Statements = K::STATEMENTS;
     type Config = VerifiedConfig;
 

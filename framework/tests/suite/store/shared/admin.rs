@@ -99,7 +99,9 @@ async fn leader_epochs_of_many_rows_are_added_at_once() {
     let mut seen = store.rows(&partitions).await.unwrap();
     seen.sort_by_key(|row| row.place.partition);
     seen[1].fence.token = seen[0].fence.token;
-    store.note_epochs(&Vec::from_iter(seen.into_iter().rev().zip([6, 5, 4]))).await.unwrap();
+    oncesink::internal::store::note_epochs(&store, &Vec::from_iter(seen.into_iter().rev().zip([6, 5, 4])))
+        .await
+        .unwrap();
 
     let mut rows = store.rows(&partitions).await.unwrap();
     rows.sort_by_key(|row| row.place.partition);

@@ -5,6 +5,7 @@ use serde::Deserialize;
 
 use super::{Kafka, Tx};
 use crate::clients::kafka::producer::OutgoingRecord;
+use crate::model::sink::Provenance;
 use crate::{Batch, Preview, Record, Sink, SinkError, Written};
 
 /// The options of [`TopicSink`].
@@ -47,7 +48,7 @@ pub struct TopicSink(TopicConfig);
 #[async_trait]
 impl Sink<Kafka> for TopicSink {
     const KIND: &'static str = "kafka";
-    const IS_BUILT_IN: bool = true;
+    const PROVENANCE: Provenance = Provenance::BuiltIn;
     type Config = TopicConfig;
 
     async fn open(config: TopicConfig, topics: &[String], tx: &mut Tx) -> Result<Self, SinkError> {

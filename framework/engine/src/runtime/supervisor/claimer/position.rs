@@ -7,6 +7,7 @@
 use super::*;
 use crate::clients::kafka::PartitionBounds;
 use crate::model::store::Row;
+use crate::model::store::built_in;
 use crate::util::partition_log::log_partition;
 
 /// A warning is logged once a partition has waited this long for its start and end offsets.
@@ -177,8 +178,9 @@ impl<S: Store> Claimer<S> {
             return true;
         }
 
-        if let Err(failure) =
-            self.serialized_query("storing the leader epochs", self.store.note_epochs(&epochs)).await
+        if let Err(failure) = self
+            .serialized_query("storing the leader epochs", built_in::note_epochs(&*self.store, &epochs))
+            .await
         {
             let reason = format!("claim: {failure}");
             if self.report_stall(epochs.iter().map(|(seen, _)| &seen.place), &stall_kind(&failure), &reason) {

@@ -6,15 +6,15 @@
 
 use crate::model::error::Failure;
 use crate::model::settings::SinkSettings;
-use crate::model::sink::Sink;
+use crate::model::sink::ConnectorFacts;
 use crate::model::store::pauses::PauseScope;
 use crate::model::store::{EventRow, Store};
 use crate::model::tables::CONNECTOR_EVENT;
 
 /// Returns the stored description of a connector, which must never change.
-fn description<S: Store, K: Sink<S>>(store: &S) -> String {
-    let origin = if K::is_built_in_on(store) { "built-in" } else { "custom" };
-    format!("{origin} connector {}", K::kind_on(store))
+fn description(connector: ConnectorFacts) -> String {
+    let origin = if connector.is_built_in() { "built-in" } else { "custom" };
+    format!("{origin} connector {}", connector.kind)
 }
 
 fn refusal(settings: &SinkSettings, recorded: &str, ours: &str) -> Failure {
@@ -28,12 +28,13 @@ fn refusal(settings: &SinkSettings, recorded: &str, ours: &str) -> Failure {
 }
 
 /// Fails if another connector was the last to run for this consumer group.
-pub(crate) async fn refuse_other_connector<S: Store, K: Sink<S>>(
+pub(crate) async fn refuse_other_connector<S: Store>(
     store: &S,
+    connector: ConnectorFacts,
     settings: &SinkSettings,
 ) -> Result<(), Failure> {
     let Some(tables) = store.tables() else { return Ok(()) };
-    let ours = description::<S, K>(store);
+    let ours = description(connector);
     match tables.connector().await? {
         Some(recorded) if recorded != ours => Err(refusal(settings, &recorded, &ours)),
         _ => Ok(()),
@@ -41,17 +42,18 @@ pub(crate) async fn refuse_other_connector<S: Store, K: Sink<S>>(
 }
 
 /// Checks the connector at a start, and records it if `may_record` is set.
-pub(super) async fn check_connector<S: Store, K: Sink<S>>(
+pub(super) async fn check_connector<S: Store>(
     store: &S,
+    connector: ConnectorFacts,
     settings: &SinkSettings,
     may_record: bool,
 ) -> Result<(), Failure> {
     let Some(tables) = store.tables() else { return Ok(()) };
-    let ours = description::<S, K>(store);
+    let ours = description(connector);
     match tables.connector().await? {
         Some(recorded) if recorded == ours => Ok(()),
         Some(recorded) if !settings.into_rows => Err(refusal(settings, &recorded, &ours)),
-        None if K::is_built_in_on(store) => Ok(()),
+        None if connector.is_built_in() => Ok(()),
         _ if !may_record => Ok(()),
         _ => {
             let place = PauseScope::Sink.stored();

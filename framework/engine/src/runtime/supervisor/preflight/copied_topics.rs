@@ -9,6 +9,7 @@ use std::sync::Arc;
 use crate::clients::kafka::Monitor;
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
+use crate::model::store::built_in;
 use crate::model::store::{Store, copies};
 use crate::runtime::supervisor::starts::{all_ends, from_kafka};
 
@@ -28,7 +29,7 @@ impl<S: Store> CopyCheck<'_, S> {
         tables: &[(Arc<str>, String)],
         partitions: &BTreeMap<Arc<str>, i32>,
     ) -> Result<BTreeMap<Arc<str>, String>, Failure> {
-        let stored = self.store.group_identities().await?;
+        let stored = built_in::group_identities(self.store).await?;
         let foreign = Vec::from_iter(stored.iter().filter(|row| row.is_of_other_cluster(self.cluster_id)));
 
         let mut found = BTreeMap::new();

@@ -7,9 +7,10 @@ use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure, SinkError};
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
-use crate::model::sink::Sink;
+use crate::model::store::built_in;
 use crate::model::store::{Store, copies};
 use crate::model::topics::Topics;
+use crate::runtime::erased::{ErasedHandle, ErasedStore, OpenSink};
 use crate::util::manual::FILLED_TABLES;
 
 /// The SQLSTATEs for a missing privilege in Postgres, and in MySQL and MariaDB.
@@ -44,10 +45,10 @@ pub(super) async fn claimed_from_the_past<S: Store>(
 ///
 /// `tables` has the target of each topic, and `past` has the topics whose first claim would start before the
 /// end.
-pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
+pub(super) async fn refuse_filled_targets(
     settings: &SinkConfig,
-    store: &Arc<S>,
-    sink: Option<&K>,
+    store: &Arc<ErasedStore>,
+    sink: Option<&dyn OpenSink>,
     partitions: &BTreeMap<Arc<str>, i32>,
     tables: &[(Arc<str>, String)],
     past: &BTreeSet<Arc<str>>,
@@ -74,9 +75,9 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
         store.may_begin(table).await?;
         let tx = match &mut looking {
             Some(tx) => tx,
-            None => looking.insert(store.begin(store.connect().await?, K::statements_on(store)).await?),
+            None => looking.insert(store.begin(store.connect().await?, sink.connector().statements).await?),
         };
-        let holds = any_holds_rows::<S, K>(sink, tx, &topics, past).await;
+        let holds = any_holds_rows(sink, tx, &topics, past).await;
         let name = &settings.name;
         let holds = holds.map_err(|error| explain_failed_check(error, name, table))?;
         if holds {
@@ -87,14 +88,14 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
         // Another process of this group may have started and written the rows in the meantime.
         if holds && !was_claimed_before(store, partitions, &topics).await? {
             // The check for copies misses one whose table was renamed during the move.
-            let has_other_offsets = !store.group_identities().await?.is_empty();
+            let has_other_offsets = !built_in::group_identities(&**store).await?.is_empty();
             let copy_advice = if has_other_offsets {
                 format!(". If the topic is a mirrored copy, run: {}", copies::move_command(name))
             } else {
                 String::new()
             };
 
-            let is_inferred = topics.iter().any(|topic| sink.infers_rows(topic));
+            let is_inferred = topics.iter().any(|topic| sink.facts().infers_rows(topic));
             let finding = if is_inferred { "may hold rows of another group" } else { "holds rows already" };
 
             return Err(Failure::fatal(format!(
@@ -107,7 +108,7 @@ pub(super) async fn refuse_filled_targets<S: Store, K: Sink<S>>(
             )));
         }
 
-        if !holds && !K::is_built_in_on(store) {
+        if !holds && !sink.connector().is_built_in() {
             looking = None;
             for topic in &topics {
                 if past.contains(topic) {
@@ -164,9 +165,9 @@ async fn refuse_other_writer<S: Store>(
 }
 
 /// Asks about each topic in `past`, because one target can be a template that depends on the topic.
-async fn any_holds_rows<S: Store, K: Sink<S>>(
-    sink: &K,
-    tx: &mut S::Tx,
+async fn any_holds_rows(
+    sink: &dyn OpenSink,
+    tx: &mut ErasedHandle,
     topics: &[Arc<str>],
     past: &BTreeSet<Arc<str>>,
 ) -> Result<bool, SinkError> {

@@ -12,20 +12,19 @@ use super::{OpenedTargets, open_targets};
 use crate::config::SinkConfig;
 use crate::model::error::Failure;
 use crate::model::hazards::{Seniority, SinkHazards};
-use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::topics::Topics;
-use crate::runtime::writer::ConfigSource;
+use crate::runtime::erased::{ErasedConfig, ErasedStore};
 
 /// Returns the later topics that must be left out, each with the reason.
-pub(super) async fn find_refused_topics<S: Store, K: Sink<S>>(
+pub(super) async fn find_refused_topics(
     settings: &SinkConfig,
-    store: &S,
+    store: &ErasedStore,
     selection: &Topics,
-    opened: &OpenedTargets<K>,
+    opened: &OpenedTargets,
 ) -> Result<BTreeMap<Arc<str>, String>, Failure> {
     let mut hazards = SinkHazards::default();
-    opened.add_hazards::<S>(&mut hazards);
+    opened.add_hazards(&mut hazards);
     if hazards.conflicts(|_| Seniority::New).is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -50,13 +49,10 @@ async fn with_offsets<S: Store>(store: &S, topics: Vec<Arc<str>>) -> Result<BTre
     Ok(topics.into_iter().zip(counts).filter(|(_, count)| *count > Some(0)).map(|(topic, _)| topic).collect())
 }
 
-impl<K> OpenedTargets<K> {
-    fn add_hazards<S: Store>(&self, hazards: &mut SinkHazards)
-    where
-        K: Sink<S>,
-    {
+impl OpenedTargets {
+    fn add_hazards(&self, hazards: &mut SinkHazards) {
         if let Some(sink) = &self.sink {
-            hazards.read(sink, self.topic_targets.iter().map(|(topic, _)| &**topic));
+            hazards.read(sink.facts(), self.topic_targets.iter().map(|(topic, _)| &**topic));
         }
     }
 }
@@ -73,24 +69,24 @@ struct KnownTopics {
 
 impl HazardGuard {
     /// Begins with the topics of the start.
-    pub(super) fn new<S: Store, K: Sink<S>>(opened: &OpenedTargets<K>) -> Self {
+    pub(super) fn new(opened: &OpenedTargets) -> Self {
         let mut hazards = SinkHazards::default();
-        opened.add_hazards::<S>(&mut hazards);
+        opened.add_hazards(&mut hazards);
         Self(Mutex::new(KnownTopics { accepted: hazards.topics().into_iter().collect(), hazards }))
     }
 
     /// Fails if one of the topics in `new` must not be read.
-    pub(super) async fn check<S: Store, K: Sink<S>>(
+    pub(super) async fn check(
         &self,
         settings: &SinkConfig,
-        store: &Arc<S>,
-        config: &ConfigSource<K::Config>,
-        new: &OpenedTargets<K>,
+        store: &Arc<ErasedStore>,
+        config: &ErasedConfig,
+        new: &OpenedTargets,
     ) -> Result<(), Failure> {
         let mut known = self.0.lock().await;
         let KnownTopics { hazards, accepted } = &mut *known;
         let topics = BTreeSet::from_iter(new.topic_targets.iter().map(|(topic, _)| Arc::clone(topic)));
-        new.add_hazards::<S>(hazards);
+        new.add_hazards(hazards);
         if hazards.conflicts(|_| Seniority::New).is_empty() {
             accepted.extend(topics);
             return Ok(());
@@ -110,8 +106,8 @@ impl HazardGuard {
         let others =
             conflicts.iter().filter(|one| topics.contains(one.refused) && !topics.contains(one.other));
         let others = BTreeSet::from_iter(others.map(|conflict| conflict.other.to_string()));
-        let reopened = open_targets::<S, K>(settings, store, config, &others).await;
-        reopened.map_err(|failure| failure.context("reading a related table"))?.add_hazards::<S>(hazards);
+        let reopened = open_targets(settings, store, config, &others).await;
+        reopened.map_err(|failure| failure.context("reading a related table"))?.add_hazards(hazards);
 
         let mut conflicts = hazards.conflicts(seniority);
         conflicts.retain(|conflict| topics.contains(conflict.refused));

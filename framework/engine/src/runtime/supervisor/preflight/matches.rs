@@ -12,35 +12,34 @@ use super::{MoveCheck, OpenedTargets, open_targets, refuse_filled_targets, retry
 use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure};
 use crate::model::position::StartPolicy;
-use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::topics::Topics;
+use crate::runtime::erased::{ErasedConfig, ErasedStore};
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::new_topics::warn_not_read;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
-use crate::runtime::writer::ConfigSource;
 
 /// A topic and its number of partitions.
 pub(super) type MatchedTopic = (Arc<str>, i32);
 /// The reason for each topic that is left out.
 type LeftOutTopics = BTreeMap<Arc<str>, String>;
 
-pub(super) struct PatternMatches<'a, S: Store, K: Sink<S>> {
+pub(super) struct PatternMatches<'a> {
     pub(super) settings: &'a SinkConfig,
-    pub(super) store: &'a Arc<S>,
-    pub(super) config: &'a ConfigSource<K::Config>,
+    pub(super) store: &'a Arc<ErasedStore>,
+    pub(super) config: &'a ErasedConfig,
     pub(super) topics: &'a Topics,
 }
 
 /// A sink that is open for the topics that can be written.
-pub(super) struct WritableTopics<K> {
-    pub(super) opened: OpenedTargets<K>,
+pub(super) struct WritableTopics {
+    pub(super) opened: OpenedTargets,
     /// All topics that only a pattern matches, including those that are left out.
     pub(super) matching: Vec<MatchedTopic>,
     pub(super) left_out: LeftOutTopics,
 }
 
-impl<K> WritableTopics<K> {
+impl WritableTopics {
     pub(super) fn leave_out(&mut self, topics: LeftOutTopics) {
         self.opened.topic_targets.retain(|(topic, _)| !topics.contains_key(topic));
         self.left_out.extend(topics);
@@ -52,9 +51,9 @@ fn may_concern_one_topic(failure: &Failure) -> bool {
     matches!(failure.class, Class::Fatal | Class::SickObject | Class::StaleCatalog)
 }
 
-impl<S: Store, K: Sink<S>> PatternMatches<'_, S, K> {
+impl PatternMatches<'_> {
     /// Opens the sink for the named topics and for those of `matching` that can be written.
-    pub(super) async fn open(&self, matching: &[MatchedTopic]) -> Result<WritableTopics<K>, Failure> {
+    pub(super) async fn open(&self, matching: &[MatchedTopic]) -> Result<WritableTopics, Failure> {
         let named = self.topics.names();
         let matched: Vec<Arc<str>> = matching.iter().map(|(topic, _)| Arc::clone(topic)).collect();
         let writable = |opened, left_out| WritableTopics { opened, matching: matching.to_vec(), left_out };
@@ -76,9 +75,9 @@ impl<S: Store, K: Sink<S>> PatternMatches<'_, S, K> {
         Ok(writable(self.open_for(&rest).await?, left_out))
     }
 
-    async fn open_for(&self, topics: &[Arc<str>]) -> Result<OpenedTargets<K>, Failure> {
+    async fn open_for(&self, topics: &[Arc<str>]) -> Result<OpenedTargets, Failure> {
         let names = topics.iter().map(|topic| topic.to_string()).collect();
-        open_targets::<S, K>(self.settings, self.store, self.config, &names).await
+        open_targets(self.settings, self.store, self.config, &names).await
     }
 
     /// Bisects the list, so that one bad topic among hundreds costs only a few attempts.
@@ -123,9 +122,9 @@ impl<S: Store, K: Sink<S>> PatternMatches<'_, S, K> {
     /// holds rows, or that another group has written to it.
     pub(super) async fn with_filled_tables(
         &self,
-        writable: &WritableTopics<K>,
+        writable: &WritableTopics,
         named: &BTreeMap<Arc<str>, i32>,
-        moves: &MoveCheck<'_, S>,
+        moves: &MoveCheck<'_>,
     ) -> Result<LeftOutTopics, Failure> {
         let candidates: BTreeMap<Arc<str>, i32> = writable
             .matching
@@ -144,11 +143,18 @@ impl<S: Store, K: Sink<S>> PatternMatches<'_, S, K> {
         let mut later_matches = BTreeSet::from_iter(unread.into_iter().map(|(topic, _)| Arc::clone(topic)));
         later_matches.retain(|topic| !self.matches_any(&new_patterns, topic));
 
-        let mut filled = moves.find(sink.as_ref(), &later_matches).await?.refused;
+        let mut filled = moves.find(sink.as_deref(), &later_matches).await?.refused;
         for topic in &later_matches {
             let only = BTreeSet::from([Arc::clone(topic)]);
-            match refuse_filled_targets(self.settings, self.store, sink.as_ref(), &partitions, tables, &only)
-                .await
+            match refuse_filled_targets(
+                self.settings,
+                self.store,
+                sink.as_deref(),
+                &partitions,
+                tables,
+                &only,
+            )
+            .await
             {
                 Ok(()) => {}
                 Err(failure) if may_concern_one_topic(&failure) => {

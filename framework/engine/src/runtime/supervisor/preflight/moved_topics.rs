@@ -13,10 +13,10 @@ use crate::clients::kafka::{Monitor, TopicState};
 use crate::config::SinkConfig;
 use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
-use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::store::events::TableAccess;
 use crate::model::tables::{OtherGroupOffset, TargetTable};
+use crate::runtime::erased::{ErasedStore, OpenSink};
 use crate::runtime::supervisor::starts;
 use crate::runtime::supervisor::table_owners::would_duplicate;
 use crate::util::manual::MOVING_A_TOPIC;
@@ -44,24 +44,24 @@ impl MovedTopics {
 }
 
 /// The sink and the cluster whose topics are checked.
-pub(super) struct MoveCheck<'c, S> {
+pub(super) struct MoveCheck<'c> {
     pub(super) settings: &'c SinkConfig,
-    pub(super) store: &'c Arc<S>,
+    pub(super) store: &'c Arc<ErasedStore>,
     pub(super) monitor: &'c Monitor,
     pub(super) cluster_id: &'c str,
 }
 
-impl<S: Store> MoveCheck<'_, S> {
+impl MoveCheck<'_> {
     /// Examines those of the `topics` in which this group has no offsets.
-    pub(super) async fn find<K: Sink<S>>(
+    pub(super) async fn find(
         &self,
-        sink: Option<&K>,
+        sink: Option<&dyn OpenSink>,
         topics: &BTreeSet<Arc<str>>,
     ) -> Result<MovedTopics, Failure> {
         let Self { settings, store, cluster_id, .. } = *self;
         let mut moved = MovedTopics::default();
         let Some((sink, tables)) = sink.zip(store.tables()) else { return Ok(moved) };
-        if settings.into_rows || !topics.iter().any(|topic| sink.can_duplicate(topic)) {
+        if settings.into_rows || !topics.iter().any(|topic| sink.facts().can_duplicate(topic)) {
             return Ok(moved);
         }
 
@@ -71,7 +71,7 @@ impl<S: Store> MoveCheck<'_, S> {
         }
 
         for (topic, mut others) in by_topic {
-            let ours = sink.target_tables(&topic);
+            let ours = sink.facts().target_tables(&topic);
             others.retain(|other| !other.row.is_of_other_cluster(cluster_id));
             others.retain(|other| common_table(&ours, other).is_some() || has_unknown_tables(&ours, other));
             self.retain_reread(&topic, &mut others).await?;
@@ -147,9 +147,9 @@ impl<S: Store> MoveCheck<'_, S> {
     }
 
     /// Returns whether the topic's tables may have rows, although this group has not written the topic.
-    async fn has_foreign_rows<K: Sink<S>>(
+    async fn has_foreign_rows(
         &self,
-        sink: &K,
+        sink: &dyn OpenSink,
         topic: &Arc<str>,
         ours: &[TargetTable],
         others: &[OtherGroupOffset],

@@ -7,22 +7,23 @@ use super::OpenedTargets;
 use crate::clients::kafka::Monitor;
 use crate::config::SinkConfig;
 use crate::model::error::Failure;
-use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::store::other_groups::{OtherGroup, OtherGroupProgress};
+use crate::runtime::erased::ErasedStore;
 use crate::runtime::supervisor::table_owners::would_duplicate;
 
 /// `past` has the topics whose first claim would start before the end. Nothing is written unless `may_record`
 /// is set.
-pub(super) async fn refuse_other_groups<S: Store, K: Sink<S>>(
+pub(super) async fn refuse_other_groups(
     settings: &SinkConfig,
-    store: &S,
+    store: &ErasedStore,
     monitor: &Monitor,
-    opened: &OpenedTargets<K>,
+    opened: &OpenedTargets,
     past: &BTreeSet<Arc<str>>,
     may_record: bool,
 ) -> Result<(), Failure> {
-    let Some((groups, sink)) = store.other_groups().zip(opened.sink.as_ref()) else { return Ok(()) };
+    let groups = store.built_in().and_then(|store| store.other_groups());
+    let Some((groups, sink)) = groups.zip(opened.sink.as_deref()) else { return Ok(()) };
 
     let others = groups.find(&opened.topic_targets).await?;
     for OtherGroup { group, topic, target, progress, .. } in &others {
@@ -36,7 +37,7 @@ pub(super) async fn refuse_other_groups<S: Store, K: Sink<S>>(
         let is_running = async { monitor.members(group).await.is_ok_and(|count| count > 0) };
         if !settings.into_rows
             && (has_written || is_running.await)
-            && (!K::is_built_in_on(store) || would_duplicate(store, sink, topic).await?)
+            && (!sink.connector().is_built_in() || would_duplicate(store, sink, topic).await?)
         {
             let name = &settings.name;
             return Err(Failure::configuration(format!(

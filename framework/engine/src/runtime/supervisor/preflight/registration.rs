@@ -8,6 +8,7 @@ use crate::clients::kafka::{Monitor, TopicFacts, TopicState};
 use crate::config::SinkConfig;
 use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
+use crate::model::store::built_in;
 use crate::model::store::{Identity, Starts, Store, StoredIdentity, TopicIdentity, copies};
 use crate::model::topics::Topics;
 use crate::runtime::supervisor::live::LiveSink;
@@ -93,7 +94,7 @@ pub(super) async fn report_missing_topics<S: Store>(
             let is_held = settings.options.requires_offsets && recorded.is_none();
             let outlook = if is_held { "once reset has given it a position" } else { "from its beginning" };
             format!("does not exist; waiting for it, and it will be read {outlook}{meant}")
-        } else if store.group_identities().await?.iter().any(is_foreign) {
+        } else if built_in::group_identities(&**store).await?.iter().any(is_foreign) {
             format!(
                 "does not exist here, and its stored offsets belong to another Kafka cluster. If a mirror has \
                  added a prefix, put the name of the copy in topics. {}",

@@ -9,6 +9,7 @@ use super::other_groups::refuse_other_groups;
 use super::registration::{TopicRegistrar, register_missing_topics, report_missing_topics};
 use super::*;
 use crate::clients::kafka::TransactionContents;
+use crate::model::sink::ConnectorFacts;
 use crate::model::topics::Topics;
 use crate::runtime::supervisor::handover::TakeoverOffsets;
 use crate::runtime::supervisor::start_decision::Decision;
@@ -26,9 +27,10 @@ pub(super) struct ClusterFacts {
 }
 
 /// The inputs that the steps share.
-pub(super) struct StartupChecks<'c, S> {
+pub(super) struct StartupChecks<'c> {
     pub(super) settings: &'c SinkConfig,
-    pub(super) store: &'c Arc<S>,
+    pub(super) store: &'c Arc<ErasedStore>,
+    pub(super) connector: ConnectorFacts,
     pub(super) monitor: &'c Monitor,
     /// The topic names and patterns in the configuration.
     pub(super) selection: &'c Topics,
@@ -37,7 +39,7 @@ pub(super) struct StartupChecks<'c, S> {
     pub(super) retry: StartupRetry<'c>,
 }
 
-impl<S: Store> StartupChecks<'_, S> {
+impl StartupChecks<'_> {
     pub(super) fn is_real_start(&self) -> bool {
         self.live.is_some()
     }
@@ -68,11 +70,11 @@ impl<S: Store> StartupChecks<'_, S> {
     }
 
     /// Opens the sink for the named topics, and for the matched topics that can be written.
-    pub(super) async fn open_writable<K: Sink<S>>(
+    pub(super) async fn open_writable(
         &self,
-        matches: &PatternMatches<'_, S, K>,
+        matches: &PatternMatches<'_>,
         listed: &[MatchedTopic],
-    ) -> Result<WritableTopics<K>, Failure> {
+    ) -> Result<WritableTopics, Failure> {
         let Self { monitor, retry, .. } = *self;
         let mut is_retry = false;
         let open = || {
@@ -91,7 +93,7 @@ impl<S: Store> StartupChecks<'_, S> {
     /// table.
     pub(super) async fn check_internal_tables(
         &self,
-        seen_ids: Option<&dyn SeenIds<S::Tx>>,
+        seen_ids: Option<&dyn SeenIds<ErasedHandle>>,
     ) -> Result<String, Failure> {
         let Self { store, retry, .. } = *self;
         let offsets_table =
@@ -111,12 +113,12 @@ impl<S: Store> StartupChecks<'_, S> {
 
     /// Leaves out the matched topics whose records may be in their tables already or would spoil them, and
     /// reports the topics that are left out or missing.
-    pub(super) async fn select_topics<K: Sink<S>>(
+    pub(super) async fn select_topics(
         &self,
-        matches: &PatternMatches<'_, S, K>,
-        mut writable: WritableTopics<K>,
+        matches: &PatternMatches<'_>,
+        mut writable: WritableTopics,
         cluster: &ClusterFacts,
-    ) -> Result<(OpenedTargets<K>, SelectedTopics), Failure> {
+    ) -> Result<(OpenedTargets, SelectedTopics), Failure> {
         let Self { settings, store, monitor, live, retry, .. } = *self;
         let ExistingTopics { partitions: named, missing, .. } = &cluster.named;
 
@@ -145,9 +147,9 @@ impl<S: Store> StartupChecks<'_, S> {
 
     /// Leaves out the matched topics that may be copies from another cluster. Refuses the start if the
     /// configuration names such a topic, or if no topic would be left.
-    async fn leave_out_copies<K: Sink<S>>(
+    async fn leave_out_copies(
         &self,
-        writable: &mut WritableTopics<K>,
+        writable: &mut WritableTopics,
         named: &BTreeMap<Arc<str>, i32>,
         cluster_id: &str,
     ) -> Result<(), Failure> {
@@ -211,14 +213,14 @@ impl<S: Store> StartupChecks<'_, S> {
     }
 
     /// Finds the tables that the group in `start` has filled, and refuses those that cannot be taken over.
-    pub(super) async fn find_inherited_tables<K: Sink<S>>(
+    pub(super) async fn find_inherited_tables(
         &self,
-        opened: &OpenedTargets<K>,
+        opened: &OpenedTargets,
         partitions: &BTreeMap<Arc<str>, i32>,
         takeover: &TakeoverOffsets,
     ) -> Result<InheritedTables, Failure> {
         let find =
-            || InheritedTables::find(&**self.store, opened.sink.as_ref(), partitions, &takeover.resumed);
+            || InheritedTables::find(&**self.store, opened.sink.as_deref(), partitions, &takeover.resumed);
         let inherited = self.retry.database(find).await?;
 
         inherited.require(&self.settings.name)?;
@@ -227,9 +229,9 @@ impl<S: Store> StartupChecks<'_, S> {
 
     /// Refuses targets that already hold the records, or that another group or sink fills. The first start of
     /// the topics in `without_offsets` has already been decided.
-    pub(super) async fn refuse_duplicates<K: Sink<S>>(
+    pub(super) async fn refuse_duplicates(
         &self,
-        opened: &OpenedTargets<K>,
+        opened: &OpenedTargets,
         partitions: &BTreeMap<Arc<str>, i32>,
         takeover: &TakeoverOffsets,
         without_offsets: &BTreeSet<Arc<str>>,
@@ -243,13 +245,13 @@ impl<S: Store> StartupChecks<'_, S> {
             read_from_past
                 .retain(|topic| !takeover.fills_table_of(topic, tables) && !without_offsets.contains(topic));
 
-            refuse_filled_targets(settings, store, sink.as_ref(), partitions, tables, &read_from_past)
+            refuse_filled_targets(settings, store, sink.as_deref(), partitions, tables, &read_from_past)
                 .await?;
             refuse_other_groups(settings, &**store, monitor, opened, &read_from_past, is_real_start).await
         };
         retry.database(refuse_filled).await?;
 
-        if let Some(sink) = sink {
+        if let Some(sink) = sink.as_deref() {
             let refuse = || refuse_conflicts(settings, &**store, monitor, sink, tables, is_real_start);
             retry.database(refuse).await?;
         }
@@ -258,9 +260,9 @@ impl<S: Store> StartupChecks<'_, S> {
 
     /// Refuses a new topic that another group has written to the same table, and returns a warning for each
     /// one where that is uncertain.
-    pub(super) async fn refuse_moved_topics<K: Sink<S>>(
+    pub(super) async fn refuse_moved_topics(
         &self,
-        opened: &OpenedTargets<K>,
+        opened: &OpenedTargets,
         partitions: &BTreeMap<Arc<str>, i32>,
         takeover: &TakeoverOffsets,
         without_offsets: &BTreeSet<Arc<str>>,
@@ -271,20 +273,20 @@ impl<S: Store> StartupChecks<'_, S> {
 
         let mut topics = BTreeSet::from_iter(partitions.keys().cloned());
         topics.retain(|topic| !takeover.resumed.contains(topic) && !without_offsets.contains(topic));
-        retry.database(|| moves.find(opened.sink.as_ref(), &topics)).await?.refuse()
+        retry.database(|| moves.find(opened.sink.as_deref(), &topics)).await?.refuse()
     }
 
     /// In a real start, logs the warnings about the tables, and examines a sample of the records.
-    pub(super) async fn examine_tables<K: Sink<S>>(
+    pub(super) async fn examine_tables(
         &self,
-        sink: Option<&Arc<K>>,
+        sink: Option<&Arc<dyn OpenSink>>,
         tables: &[(Arc<str>, String)],
         partitions: &BTreeMap<Arc<str>, i32>,
     ) -> Result<samples::BackgroundSamples, Failure> {
         match sink {
             Some(sink) if self.is_real_start() => {
                 warn_about_tables(Some(&**sink), tables);
-                samples::look::<S, K>(self.settings, self.store, self.monitor, sink, partitions).await
+                samples::look(self.settings, self.store, self.monitor, sink, partitions).await
             }
             _ => Ok(samples::BackgroundSamples::default()),
         }

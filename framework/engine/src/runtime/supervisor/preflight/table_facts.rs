@@ -8,21 +8,22 @@ use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure};
 use crate::model::position::StartPolicy;
 use crate::model::recorded_keys::check_and_record_keys;
-use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::store::events::TableAccess;
 use crate::model::tables::{Tables, TargetTable, target_tables};
+use crate::runtime::erased::{ErasedStore, OpenSink};
 
 /// Records the keys of the sink's tables, declares how it writes them, and counts their rows. `targets` has
 /// the target of each topic.
-pub(super) async fn record_table_facts<S: Store, K: Sink<S>>(
+pub(super) async fn record_table_facts(
     settings: &SinkConfig,
-    store: &S,
-    sink: Option<&K>,
+    store: &ErasedStore,
+    sink: Option<&dyn OpenSink>,
     targets: &[(Arc<str>, String)],
 ) -> Result<(), Failure> {
     let Some((sink, recorder)) = sink.zip(store.tables()) else { return Ok(()) };
-    check_and_record_keys(store, sink, &targets.iter().map(|(topic, _)| topic.to_string()).collect()).await?;
+    check_and_record_keys(store, sink.facts(), &targets.iter().map(|(topic, _)| topic.to_string()).collect())
+        .await?;
 
     let accepts_rows =
         settings.into_rows || settings.start_group.is_some() || settings.start == StartPolicy::Latest;
@@ -30,7 +31,7 @@ pub(super) async fn record_table_facts<S: Store, K: Sink<S>>(
     let mut declarations = BTreeSet::new();
     let mut unchecked = BTreeMap::new();
     for (topic, _) in targets {
-        let tables = sink.target_tables(topic);
+        let tables = sink.facts().target_tables(topic);
         // Inserts matter only in a table that is shared on purpose, or whose rows can be deleted by offset.
         // `origin` shows the latter only for a topic's first table.
         let declares_inserts = settings.into_rows || sink.origin(topic).is_some() || tables.len() > 1;

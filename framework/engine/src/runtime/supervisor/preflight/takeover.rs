@@ -9,9 +9,9 @@ use std::sync::Arc;
 
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
-use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::tables::{self, Managed};
+use crate::runtime::erased::{ErasedStore, OpenSink};
 use crate::util::command_hints;
 
 /// The tables that a sink is allowed to create, for topics that another program has read a part of.
@@ -19,9 +19,9 @@ pub(super) struct InheritedTables(Vec<Managed>);
 
 impl InheritedTables {
     /// Finds the tables of the topics in `resumed`, and of those whose offsets `migrate` has adopted.
-    pub(super) async fn find<S: Store, K: Sink<S>>(
-        store: &S,
-        sink: Option<&K>,
+    pub(super) async fn find(
+        store: &ErasedStore,
+        sink: Option<&dyn OpenSink>,
         partitions: &BTreeMap<Arc<str>, i32>,
         resumed: &BTreeSet<Arc<str>>,
     ) -> Result<Self, Failure> {
@@ -62,7 +62,7 @@ impl InheritedTables {
     }
 
     /// Records that the tables are in use, so that none is created if it is dropped before the first batch.
-    pub(super) async fn note<S: Store>(&self, store: &S) -> Result<(), Failure> {
+    pub(super) async fn note(&self, store: &ErasedStore) -> Result<(), Failure> {
         if self.0.is_empty() {
             return Ok(());
         }

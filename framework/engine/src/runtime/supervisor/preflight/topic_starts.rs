@@ -1,9 +1,10 @@
 //! Acts on the decisions about the topics of a starting sink: it waits, refuses, or lets the start go on.
 
 use super::*;
+use crate::model::store::built_in;
 use crate::runtime::supervisor::start_decision::{Decision, History, StartGuard, TopicStarts};
 
-impl<S: Store> StartupChecks<'_, S> {
+impl StartupChecks<'_> {
     /// Returns the decision for each topic, unless one of them prevents the start.
     pub(super) async fn decide_starts(
         &self,
@@ -40,7 +41,8 @@ impl<S: Store> StartupChecks<'_, S> {
     pub(super) fn without_first_start(&self, starts: &TopicStarts) -> BTreeSet<Arc<str>> {
         // In a volatile target, another group may have begun to write the same keys since the loss.
         let is_decided = |decision: Decision| {
-            decision.holds_back() || (matches!(decision, Decision::StartOver(_)) && !self.store.is_volatile())
+            decision.holds_back()
+                || (matches!(decision, Decision::StartOver(_)) && !built_in::is_volatile(&**self.store))
         };
         starts
             .iter()

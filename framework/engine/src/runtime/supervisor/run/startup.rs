@@ -28,8 +28,8 @@ use crate::clients::kafka::{self, ConsumerSettings};
 use crate::config::SinkConfig;
 use crate::model::custom_sink::AfterCommitQueue;
 use crate::model::error::Failure;
-use crate::model::sink::Sink;
 use crate::model::store::Store;
+use crate::runtime::erased::{ErasedConfig, ErasedStore};
 use crate::runtime::memory::MemoryShare;
 use crate::runtime::supervisor::claimer::{
     ClaimResult, Claimer, CurrentClaims, DeadLetterRangeCache, LockWaitPermits, PartitionSet,
@@ -48,29 +48,27 @@ use crate::runtime::supervisor::watch::{BackgroundTaskResult, SharedWatchList, p
 use crate::runtime::supervisor::watchers::foreign_key_wait::ForeignKeyWaitTracker;
 use crate::runtime::supervisor::watchers::outside_changes::ExternalChangeDetector;
 use crate::runtime::supervisor::{handover, lag_ages};
-use crate::runtime::writer::{
-    self, ConfigSource, NewFieldRecorder, WriterHandle, WriterMessage, WriterSettings,
-};
+use crate::runtime::writer::{self, NewFieldRecorder, WriterHandle, WriterMessage, WriterSettings};
 
 /// A supervisor whose threads have started, with what its event loop needs.
-pub(super) struct Session<S: Store> {
-    supervisor: Supervisor<S>,
+pub(super) struct Session {
+    supervisor: Supervisor<ErasedStore>,
     channels: SupervisorChannels,
     /// The work that custom sinks have deferred until after their commits.
     after_commit: Arc<AfterCommitQueue>,
     new_fields: NewFieldRecorder,
 }
 
-impl<S: Store> Session<S> {
+impl Session {
     /// Starts the Kafka client, the writers and the background tasks.
     ///
     /// # Errors
     /// Fails if the client or a writer cannot be created, for example because a secret cannot be read.
-    pub(super) fn start<K: Sink<S>>(
+    pub(super) fn start(
         full_settings: &SinkConfig,
         share: Option<&Arc<MemoryShare>>,
-        store: &Arc<S>,
-        target_config: &ConfigSource<K::Config>,
+        store: &Arc<ErasedStore>,
+        target_config: &ErasedConfig,
         live: &Arc<LiveSink>,
         checked: &Arc<StartupCheckReport>,
     ) -> Result<Self, Failure> {
@@ -78,8 +76,7 @@ impl<S: Store> Session<S> {
         // this sink can get, whereas `full_settings` has the whole budget.
         let initial_settings =
             &share.map_or_else(|| full_settings.clone(), |share| share.smallest(full_settings));
-        let inputs =
-            SessionInputs::<S, K> { settings: initial_settings, store, target_config, live, checked };
+        let inputs = SessionInputs { settings: initial_settings, store, target_config, live, checked };
 
         let (kafka_sender, kafka) = unbounded_channel();
         let (writer_sender, writer_messages) = unbounded_channel();
@@ -156,17 +153,17 @@ impl<S: Store> Session<S> {
 }
 
 /// The inputs from which the parts of a session are created.
-struct SessionInputs<'s, S: Store, K: Sink<S>> {
+struct SessionInputs<'s> {
     settings: &'s SinkConfig,
-    store: &'s Arc<S>,
+    store: &'s Arc<ErasedStore>,
     /// Builds the connector's own options.
-    target_config: &'s ConfigSource<K::Config>,
+    target_config: &'s ErasedConfig,
     /// The sink's status, which the metrics and the health checks read.
     live: &'s Arc<LiveSink>,
     checked: &'s Arc<StartupCheckReport>,
 }
 
-impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
+impl SessionInputs<'_> {
     /// Returns the settings of the Kafka client. The fetch size of a partition is computed from the whole
     /// memory budget in `full_settings`. A smaller size would slow the sink down at times when the sink can
     /// borrow the memory of idle sinks.
@@ -263,11 +260,11 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
     ) -> Result<Vec<WriterHandle>, Failure> {
         let mut writers = Vec::new();
         for (index, queue) in queues.into_iter().enumerate() {
-            writers.push(writer::start::<S, K>(
+            writers.push(writer::start(
                 index,
                 queue,
                 Arc::clone(self.store),
-                Arc::clone(self.target_config),
+                self.target_config.clone(),
                 settings.clone(),
                 to_supervisor.clone(),
             )?);
@@ -276,7 +273,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
     }
 
     /// Creates the claimer, which sends its results to `claim_results`.
-    fn claimer(&self, claim_results: UnboundedSender<ClaimResult>) -> Result<Claimer<S>, Failure> {
+    fn claimer(&self, claim_results: UnboundedSender<ClaimResult>) -> Result<Claimer<ErasedStore>, Failure> {
         let Self { settings, store, target_config, live, checked } = *self;
         let subscription = &checked.subscription;
 
@@ -289,13 +286,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
             topics: settings.selection()?,
             subscription: subscription.clone(),
             claimed_topics: checked.claimed_topics.clone(),
-            starts: StartGuard::new::<S, K>(
-                settings,
-                store,
-                target_config,
-                &checked.monitor,
-                &checked.handover,
-            )?,
+            starts: StartGuard::new(settings, store, target_config, &checked.monitor, &checked.handover)?,
             topics_without_id: checked.topics_without_id.clone(),
             lock_waits: LockWaitPermits::default(),
             query_turn: tokio::sync::Mutex::default(),
@@ -351,7 +342,7 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
     /// Spawns the background tasks that only some settings need.
     fn spawn_optional_watchers(
         &self,
-        claimer: &Claimer<S>,
+        claimer: &Claimer<ErasedStore>,
         watch_list: &SharedWatchList,
         to_supervisor: &UnboundedSender<BackgroundTaskResult>,
     ) -> Vec<AbortHandle> {
@@ -387,11 +378,11 @@ impl<S: Store, K: Sink<S>> SessionInputs<'_, S, K> {
         }
 
         if !claimer.topics.patterns().is_empty() {
-            let new_topics = NewTopicWatcher::<S, K> {
+            let new_topics = NewTopicWatcher {
                 settings: settings.clone(),
                 topics: claimer.topics.clone(),
                 store: Arc::clone(store),
-                config: Arc::clone(target_config),
+                config: target_config.clone(),
                 checked: Arc::clone(checked),
                 live: Arc::clone(live),
                 to_supervisor: to_supervisor.clone(),

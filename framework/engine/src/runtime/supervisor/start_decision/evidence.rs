@@ -11,14 +11,14 @@ use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
 use crate::model::settings::OnExpired;
-use crate::model::sink::Sink;
+use crate::model::store::built_in;
 use crate::model::store::{Identity, Store, overrides};
 use crate::model::topics::{Pattern, Topics};
+use crate::runtime::erased::{ErasedConfig, ErasedStore};
 use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::handover::{HandoverGuard, OwnGroup};
 use crate::runtime::supervisor::starts::{self, places};
 use crate::runtime::supervisor::startup_retry::{AwaitedService, StartupRetry};
-use crate::runtime::writer::ConfigSource;
 
 type OffsetMap = BTreeMap<TopicPartition, i64>;
 type Histories = BTreeMap<Arc<str>, History>;
@@ -52,10 +52,10 @@ pub(crate) struct StartGuard {
 }
 
 impl StartGuard {
-    pub(in crate::runtime::supervisor) fn new<S: Store, K: Sink<S>>(
+    pub(in crate::runtime::supervisor) fn new(
         settings: &SinkConfig,
-        store: &Arc<S>,
-        target_config: &ConfigSource<K::Config>,
+        store: &Arc<ErasedStore>,
+        target_config: &ErasedConfig,
         monitor: &Monitor,
         handover: &HandoverGuard,
     ) -> Result<Self, Failure> {
@@ -79,7 +79,7 @@ impl StartGuard {
             mirror_offsets: settings.mirror_offsets,
             monitor: monitor.clone(),
             own_group: handover.own_group.clone(),
-            target: TargetProbe::new::<S, K>(settings, store, target_config),
+            target: TargetProbe::new(settings, store, target_config),
         })
     }
 
@@ -216,7 +216,7 @@ impl StartGuard {
             foreign.into_iter().partition(|(place, _)| is_stored(place));
         let mut compared = places.to_vec();
         compared.retain(|place| {
-            !is_stored(place) && (store.is_volatile() || without_offsets.contains_key(place))
+            !is_stored(place) && (built_in::is_volatile(store) || without_offsets.contains_key(place))
         });
         let beginnings = retry.kafka(|| self.beginnings(&compared)).await?;
 
@@ -230,7 +230,7 @@ impl StartGuard {
                 start: self.start,
                 on_expired: self.on_expired,
                 mirror_offsets: self.mirror_offsets,
-                is_volatile: store.is_volatile(),
+                is_volatile: built_in::is_volatile(store),
                 has_foreign_progress: !of_topic(&foreign, topic).is_empty(),
                 has_mirrored_offsets: !of_topic(&mirrored, topic).is_empty(),
                 has_expired_records: of_topic(&beginnings, topic).values().any(|offset| *offset > 0),

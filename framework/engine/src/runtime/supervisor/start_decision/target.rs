@@ -1,78 +1,45 @@
 //! Asks a sink about its targets. The sink is opened for each question, which an ordinary start never asks.
 
 use std::collections::BTreeMap;
-use std::marker::PhantomData;
 use std::sync::Arc;
-
-use async_trait::async_trait;
 
 use super::TargetFacts;
 use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure, SinkError};
-use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::tables::needs_operator;
+use crate::runtime::erased::{ErasedConfig, ErasedHandle, ErasedStore, OpenSink};
 use crate::runtime::supervisor::preflight::open_targets;
-use crate::runtime::writer::ConfigSource;
 
 /// Some topics, each with whether it matters that its targets are empty.
 type AskedTopics = BTreeMap<Arc<str>, bool>;
 
-/// The targets of a sink whose type is hidden.
-pub(super) struct TargetProbe(Box<dyn Targets>);
+/// The targets of a sink.
+pub(super) struct TargetProbe {
+    settings: SinkConfig,
+    store: Arc<ErasedStore>,
+    config: ErasedConfig,
+}
 
 impl TargetProbe {
-    pub(super) fn new<S: Store, K: Sink<S>>(
-        settings: &SinkConfig,
-        store: &Arc<S>,
-        config: &ConfigSource<K::Config>,
-    ) -> Self {
-        let (settings, store, config) = (settings.clone(), Arc::clone(store), Arc::clone(config));
-        Self(Box::new(SinkTargets::<S, K> { settings, store, config, sink: PhantomData }))
+    pub(super) fn new(settings: &SinkConfig, store: &Arc<ErasedStore>, config: &ErasedConfig) -> Self {
+        Self { settings: settings.clone(), store: Arc::clone(store), config: config.clone() }
+    }
+
+    async fn open(&self, topics: &AskedTopics) -> Result<Option<Box<dyn OpenSink>>, Failure> {
+        let names = topics.keys().map(ToString::to_string).collect();
+        Ok(open_targets(&self.settings, &self.store, &self.config, &names).await?.sink)
+    }
+
+    /// Begins a transaction, which is rolled back when it is dropped.
+    async fn begin(&self) -> Result<ErasedHandle, Failure> {
+        self.store.begin(self.store.connect().await?, self.config.connector.statements).await
     }
 
     pub(super) async fn examine(
         &self,
         topics: &AskedTopics,
     ) -> Result<BTreeMap<Arc<str>, TargetFacts>, Failure> {
-        self.0.examine(topics).await
-    }
-
-    /// Returns whether it is certain that reading these topics from their beginning applies no record twice.
-    /// The answer only selects advice, so a table that cannot be read changes nothing else.
-    pub(super) async fn can_start_over(&self, topics: AskedTopics) -> bool {
-        self.0.can_start_over(&topics).await.unwrap_or(false)
-    }
-}
-
-#[async_trait]
-trait Targets: Send + Sync {
-    async fn examine(&self, topics: &AskedTopics) -> Result<BTreeMap<Arc<str>, TargetFacts>, Failure>;
-    async fn can_start_over(&self, topics: &AskedTopics) -> Result<bool, Failure>;
-}
-
-struct SinkTargets<S: Store, K: Sink<S>> {
-    settings: SinkConfig,
-    store: Arc<S>,
-    config: ConfigSource<K::Config>,
-    sink: PhantomData<K>,
-}
-
-impl<S: Store, K: Sink<S>> SinkTargets<S, K> {
-    async fn open(&self, topics: &AskedTopics) -> Result<Option<K>, Failure> {
-        let names = topics.keys().map(ToString::to_string).collect();
-        Ok(open_targets::<S, K>(&self.settings, &self.store, &self.config, &names).await?.sink)
-    }
-
-    /// Begins a transaction, which is rolled back when it is dropped.
-    async fn begin(&self) -> Result<S::Tx, Failure> {
-        self.store.begin(self.store.connect().await?, K::statements_on(&self.store)).await
-    }
-}
-
-#[async_trait]
-impl<S: Store, K: Sink<S>> Targets for SinkTargets<S, K> {
-    async fn examine(&self, topics: &AskedTopics) -> Result<BTreeMap<Arc<str>, TargetFacts>, Failure> {
         let mut facts = BTreeMap::new();
         let Some(sink) = self.open(topics).await? else { return Ok(facts) };
 
@@ -91,15 +58,21 @@ impl<S: Store, K: Sink<S>> Targets for SinkTargets<S, K> {
                 is_known_empty = is_proven(answer)?;
             }
 
-            let is_repeat_harmful = !K::is_built_in_on(&self.store)
-                || sink.can_duplicate(topic)
-                || sink.target_tables(topic).iter().any(|table| table.repeats_triggers);
+            let is_repeat_harmful = !self.config.connector.is_built_in()
+                || sink.facts().can_duplicate(topic)
+                || sink.facts().target_tables(topic).iter().any(|table| table.repeats_triggers);
             facts.insert(Arc::clone(topic), TargetFacts { is_repeat_harmful, is_known_empty });
         }
         Ok(facts)
     }
 
-    async fn can_start_over(&self, topics: &AskedTopics) -> Result<bool, Failure> {
+    /// Returns whether it is certain that reading these topics from their beginning applies no record twice.
+    /// The answer only selects advice, so a table that cannot be read changes nothing else.
+    pub(super) async fn can_start_over(&self, topics: AskedTopics) -> bool {
+        self.try_can_start_over(&topics).await.unwrap_or(false)
+    }
+
+    async fn try_can_start_over(&self, topics: &AskedTopics) -> Result<bool, Failure> {
         let Some(sink) = self.open(topics).await? else { return Ok(false) };
 
         let mut tx = self.begin().await?;

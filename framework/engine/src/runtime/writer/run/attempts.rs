@@ -9,14 +9,13 @@ use uuid::Uuid;
 use super::{WriterLoop, WriterMessage};
 use crate::model::batch::{Batch, Part};
 use crate::model::error::{Class, Failure};
-use crate::model::sink::Sink;
 use crate::model::store::{Settled, Step, Store};
 use crate::runtime::writer::attempt::{SinkConnection, WriteAttempt};
 use crate::runtime::writer::gate::CommitGate;
 use crate::runtime::writer::state::WriterEvent;
 use crate::runtime::writer::transaction::PhaseDurations;
 
-impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+impl WriterLoop {
     pub(super) fn start_attempt(&mut self, parts: Vec<Part>, steps: Vec<Step>, has_reopened_sink: bool) {
         self.buffered_counts.run(&parts);
         // Any earlier commit in doubt has been resolved, or is left to the partitions' next owners.
@@ -32,7 +31,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
         if let Some(sink) = &self.sink {
             // An error occurs again in the attempt, which handles it in the right order.
-            let _ = sink.encode::<S>(&mut batch);
+            let _ = sink.encode(&mut batch);
         }
 
         let attempt = WriteAttempt {
@@ -43,12 +42,12 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         self.attempt_task = Some(self.runtime.spawn(attempt.run(connection).in_current_span()));
     }
 
-    pub(super) fn new_attempt(&mut self, batch: Batch, steps: Vec<Step>) -> WriteAttempt<S, K> {
+    pub(super) fn new_attempt(&mut self, batch: Batch, steps: Vec<Step>) -> WriteAttempt {
         self.last_sink_number += 1;
         self.gate = Arc::new(CommitGate::default());
         WriteAttempt {
             store: Arc::clone(&self.store),
-            config: Arc::clone(&self.config),
+            config: self.config.clone(),
             batch,
             steps,
             gate: Arc::clone(&self.gate),
@@ -64,7 +63,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     }
 
     /// Keeps a connection for the next attempt. Until then, the store may use it for another writer.
-    pub(super) fn keep_connection(&mut self, connection: Option<SinkConnection<S, K>>) {
+    pub(super) fn keep_connection(&mut self, connection: Option<SinkConnection>) {
         self.connection = connection;
         if let Some(connection) = &mut self.connection {
             self.store.set_idle(&mut connection.session);

@@ -15,8 +15,6 @@ use crate::model::inbox::DedupeOptions;
 use crate::model::record::Record;
 use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
-use crate::model::sink::Sink;
-use crate::model::store::Store;
 use crate::runtime::metrics::emit;
 use crate::runtime::writer::state::SettleOutcome;
 use crate::runtime::writer::transaction::{PhaseDurations, TransactionOutcome};
@@ -26,7 +24,7 @@ const SAMPLE_MIN: usize = 10;
 /// The most records of one topic whose fields are examined.
 const SAMPLE_MAX: usize = 1_000;
 
-impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+impl WriterLoop {
     /// Returns the first bad record of each part at which the policy stops its partition.
     fn stopping_records(&self, batch: &Batch, records: &[BadRecord]) -> Vec<BadRecord> {
         let first_of = |part: &Part| {

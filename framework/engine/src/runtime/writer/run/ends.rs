@@ -11,8 +11,6 @@ use tokio::task::JoinError;
 use super::{WriterLoop, WriterMessage};
 use crate::clients::kafka::{ClaimNumber, PartitionBounds, WriterQueueReader};
 use crate::model::record::TopicPartition;
-use crate::model::sink::Sink;
-use crate::model::store::Store;
 use crate::runtime::metrics::emit::OffsetGapCause;
 use crate::runtime::writer::state::RecordAcceptance;
 
@@ -29,7 +27,7 @@ pub(super) struct PartitionEnd {
 /// An end, and the bounds of its partition if the leader has returned them.
 pub(super) type EndLookup = (PartitionEnd, Option<PartitionBounds>);
 
-impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+impl WriterLoop {
     /// Handles the end of a partition, which must be the last item that `queue` has returned.
     pub(super) fn on_end_of_partition(
         &mut self,

@@ -21,7 +21,6 @@ use super::{InDoubtBatch, WriterLoop, WriterMessage};
 use crate::model::batch::Batch;
 use crate::model::commit_refusal::CommitRefusal;
 use crate::model::error::{BadRecord, Class, DataError, Failure, FailureCause, Reason};
-use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::{inbox, position};
 use crate::runtime::metrics::emit;
@@ -38,9 +37,9 @@ const UNREPORTED_COMMIT_CONFLICTS: u32 = 5;
 /// enough.
 const UNREPORTED_EXPECTED_CONFLICTS: u32 = 10;
 
-impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+impl WriterLoop {
     /// Handles the result of the task that ran a write attempt.
-    pub(super) fn on_attempt_ended(&mut self, result: Result<EndedAttempt<S, K>, JoinError>) {
+    pub(super) fn on_attempt_ended(&mut self, result: Result<EndedAttempt, JoinError>) {
         self.attempt_task = None;
         let EndedAttempt { attempt, connection, mut outcome } = match result {
             Ok(ended) => ended,
@@ -124,7 +123,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
     pub(super) fn on_connector_panic(&mut self, error: &JoinError) {
         self.report_fatal(Failure::fatal(format!(
             "the connector {:?} panicked or was cancelled: {error}",
-            K::kind_on(&self.store)
+            self.config.connector.kind
         )));
         self.step(WriterEvent::RolledBack { class: Class::Fatal });
     }
@@ -152,7 +151,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             let first = records.first().map_or_else(|| "none".to_owned(), ToString::to_string);
             self.report_fatal(Failure::fatal(format!(
                 "the connector {:?} reported bad records that are not in its batch: {first}",
-                K::kind_on(&self.store)
+                self.config.connector.kind
             )));
             return WriterEvent::RolledBack { class: Class::Fatal };
         }
@@ -166,7 +165,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         }
 
         // A custom sink that names only one record may not have looked at the later ones.
-        let may_have_more = !K::is_built_in_on(&self.store) && records.len() == 1;
+        let may_have_more = !self.config.connector.is_built_in() && records.len() == 1;
         WriterEvent::Rejected { records, may_have_more }
     }
 

@@ -5,13 +5,11 @@ use std::time::Instant;
 use super::{DRAIN_MAX, WriterLoop};
 use crate::clients::kafka::{QueueItem, RawRecord, WriterQueueReader};
 use crate::model::record::TopicPartition;
-use crate::model::sink::Sink;
-use crate::model::store::Store;
 use crate::runtime::metrics::emit::OffsetGapCause;
 use crate::runtime::writer::batch_builder::Gap;
 use crate::runtime::writer::state::{ReadInterruption, RecordAcceptance, WriterEvent};
 
-impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+impl WriterLoop {
     /// Polls the queue and dispatches its items. Returns whether the queue may hold more.
     pub(super) fn drain(&mut self, queue: &mut WriterQueueReader) -> bool {
         let now = Instant::now();

@@ -7,7 +7,7 @@ use crate::clients::kafka::WriterQueueReader;
 use crate::model::batch::Batch;
 use crate::model::custom_sink::{IDLE_MAX, is_cancelled, not_ready};
 use crate::model::error::{Class, Failure};
-use crate::model::sink::{Isolation, Sink};
+use crate::model::sink::Isolation;
 use crate::model::store::Store;
 use crate::runtime::writer::attempt::OpenedSink;
 use crate::runtime::writer::state::{TransactionSize, WriteTiming};
@@ -29,7 +29,7 @@ pub(super) fn initial_size(is_built_in: bool) -> TransactionSize {
     TransactionSize::starting_at(if is_built_in { INITIAL_RECORDS } else { INITIAL_CUSTOM_RECORDS })
 }
 
-impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+impl WriterLoop {
     /// Reports what the writer holds, and limits its batches and fetches to the sink's current share.
     pub(super) fn apply_memory_share(&mut self, queue: &mut WriterQueueReader) {
         let Some(share) = &self.settings.share else { return };
@@ -50,7 +50,8 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
 
     /// Adapts the size of the next transaction to the outcome of this one.
     pub(super) fn adapt_size(&mut self, outcome: &TransactionOutcome, batch: &Batch, took: &PhaseDurations) {
-        let is_serializable = |opened: &OpenedSink<K>| opened.sink.isolation() == Isolation::Serializable;
+        let is_serializable =
+            |opened: &OpenedSink| opened.sink.transaction_kind().isolation == Isolation::Serializable;
         self.expects_conflicts = self.sink.as_ref().is_some_and(is_serializable)
             || (batch.has_record_handler() && batch.len() > 1);
 
@@ -87,7 +88,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
         writing: Duration,
     ) {
         if let TransactionOutcome::RolledBack(failure) = outcome
-            && !K::is_built_in_on(&self.store)
+            && !self.config.connector.is_built_in()
             && matches!(failure.class, Class::Timeout | Class::Transient)
             && !failure.session_alive
             && writing >= IDLE_MAX.min(self.settings.call_max)

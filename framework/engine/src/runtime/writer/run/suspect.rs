@@ -7,13 +7,12 @@ use super::WriterLoop;
 use super::outcome::describe_data_error;
 use crate::model::batch::{Batch, Part};
 use crate::model::error::Failure;
-use crate::model::sink::Sink;
-use crate::model::store::{Step, Store};
+use crate::model::store::Step;
 use crate::model::suspicion::SuspectedCause;
 use crate::runtime::writer::examination::{ExaminationResult, examine};
 use crate::runtime::writer::state::{DataErrorDescription, SuspectError, WriterEvent};
 
-impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+impl WriterLoop {
     /// Logs an error that a record may have caused, and turns it into an event.
     pub(super) fn event_for_suspect_error(
         &mut self,
@@ -46,7 +45,7 @@ impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
             Some(self.runtime.spawn(examine(attempt, self.connection.take(), others).in_current_span()));
     }
 
-    pub(super) fn on_examination_ended(&mut self, examined: Result<ExaminationResult<S, K>, JoinError>) {
+    pub(super) fn on_examination_ended(&mut self, examined: Result<ExaminationResult, JoinError>) {
         self.examination_task = None;
         match examined {
             Ok((connection, findings)) => {

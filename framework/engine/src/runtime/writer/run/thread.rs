@@ -12,9 +12,7 @@ use tracing::Instrument;
 use super::{WriterInstruction, WriterLoop, WriterMessage, WriterSettings, sizing};
 use crate::clients::kafka::WriterQueueReader;
 use crate::model::error::Failure;
-use crate::model::sink::Sink;
-use crate::model::store::Store;
-use crate::runtime::writer::attempt::ConfigSource;
+use crate::runtime::erased::{ErasedConfig, ErasedStore};
 use crate::runtime::writer::backlog::BatchBacklog;
 use crate::runtime::writer::batch_builder::BatchBuilder;
 use crate::runtime::writer::buffered::{BufferedCounts, SharedBufferedRecords};
@@ -48,11 +46,11 @@ impl WriterHandle {
 }
 
 /// Starts a writer's thread. Its transactions run on the runtime of the caller.
-pub(crate) fn start<S: Store, K: Sink<S>>(
+pub(crate) fn start(
     index: usize,
     queue: WriterQueueReader,
-    store: Arc<S>,
-    config: ConfigSource<K::Config>,
+    store: Arc<ErasedStore>,
+    config: ErasedConfig,
     settings: WriterSettings,
     to_supervisor: UnboundedSender<(usize, WriterMessage)>,
 ) -> Result<WriterHandle, Failure> {
@@ -65,8 +63,8 @@ pub(crate) fn start<S: Store, K: Sink<S>>(
     let read_ahead_bytes = settings.read_ahead_bytes;
 
     let mut state = WriterState::new(settings.policy).with_bad_records_max(settings.bad_records_max);
-    state.size = sizing::initial_size(K::is_built_in_on(&store));
-    let writer: WriterLoop<S, K> = WriterLoop {
+    state.size = sizing::initial_size(config.connector.is_built_in());
+    let writer: WriterLoop = WriterLoop {
         index,
         store,
         config,

@@ -6,11 +6,9 @@
 use super::WriterLoop;
 use crate::model::batch::Part;
 use crate::model::record::TopicPartition;
-use crate::model::sink::Sink;
-use crate::model::store::Store;
 use crate::runtime::writer::state::WriterEvent;
 
-impl<S: Store, K: Sink<S>> WriterLoop<S, K> {
+impl WriterLoop {
     /// Remembers the topic id that a partition was claimed with.
     pub(super) fn expect_topic_id(&mut self, place: &TopicPartition, claimed: Option<String>) {
         let expected = self.topic_ids.read().expect(&place.topic, claimed);

@@ -10,12 +10,15 @@ use uuid::Uuid;
 use super::*;
 use crate::clients::schemas::{RegistrySettings, SchemaId, Schemas};
 use crate::model::batch::{Batch, Part, SliceBuilder};
+use crate::model::custom_sink::DEFAULT_TIMEOUT;
 use crate::model::dead_letter::DeadLetter;
 use crate::model::error::Reason;
 use crate::model::settings::OnBadRecord;
+use crate::model::sink::Sink;
 use crate::model::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Row, Settled, Starts, Step, Wanted,
 };
+use crate::runtime::erased::{ErasedConnector, erase};
 use crate::runtime::writer::attempt::{OpenedSink, SinkConnection};
 use crate::runtime::writer::gate::CommitGate;
 
@@ -96,19 +99,22 @@ impl ScriptedStore {
             .serve(batch.parts());
         let steps: Vec<Step> = batch.parts().iter().map(step).collect();
         let attempt = self.attempt(batch, steps);
-        let TransactionEnd { outcome, reusable_session: session } =
-            run_transaction(&attempt, self, (), &[], &mut PhaseDurations::default()).await;
+        let TransactionEnd { outcome, reusable_session } =
+            run_transaction(&attempt, &*erase(self.clone()), session(), &[], &mut PhaseDurations::default())
+                .await;
         assert!(
-            session.is_none() || !matches!(outcome, TransactionOutcome::InDoubt(..)),
+            reusable_session.is_none() || !matches!(outcome, TransactionOutcome::InDoubt(..)),
             "a session must not be reused after a commit in doubt"
         );
         outcome
     }
 
-    fn attempt(&self, batch: Batch, steps: Vec<Step>) -> WriteAttempt<Self, Self> {
+    fn attempt(&self, batch: Batch, steps: Vec<Step>) -> WriteAttempt {
+        let ErasedConnector { store, config } =
+            ErasedConnector::new::<Self, Self>(Arc::new(self.clone()), Arc::new(|| Ok(())), DEFAULT_TIMEOUT);
         WriteAttempt {
-            store: Arc::new(self.clone()),
-            config: Arc::new(|| Ok(())),
+            store,
+            config,
             batch,
             steps,
             gate: Arc::clone(&self.gate),
@@ -122,6 +128,10 @@ impl ScriptedStore {
             took: PhaseDurations::default(),
         }
     }
+}
+
+fn session() -> ErasedHandle {
+    ErasedHandle::session::<ScriptedStore>(())
 }
 
 /// Builds a part with one good record. With `bad`, a bad record follows it.
@@ -454,15 +464,10 @@ async fn closed_idle_session_is_replaced_before_the_transaction() {
         let script = ScriptedStore { session_is_open, ..ScriptedStore::successful() };
         let parts: Vec<Part> = (0..2).map(|partition| part(partition, false)).collect();
         let steps = parts.iter().map(step).collect();
-        let sink = OpenedSink {
-            sink: Arc::new(script.clone()),
-            topics: Arc::new(["t".to_owned()].into()),
-            number: 0,
-            kind: "script",
-            is_built_in: false,
-        };
+        let sink =
+            OpenedSink { sink: erase(script.clone()), topics: Arc::new(["t".to_owned()].into()), number: 0 };
         let attempt = script.attempt(Batch::new(parts), steps);
-        let outcome = attempt.run(Some(SinkConnection { session: (), sink })).await.outcome;
+        let outcome = attempt.run(Some(SinkConnection { session: session(), sink })).await.outcome;
         if session_is_open {
             assert!(matches!(outcome, TransactionOutcome::Committed(_)), "{outcome:?}");
             assert_eq!(script.calls.all(), ["rested", "begin", "advance", "write", "guard", "commit"]);
@@ -482,15 +487,13 @@ async fn session_closed_during_encoding_counts_as_a_timeout() {
         };
         let parts: Vec<Part> = (0..2).map(|partition| part(partition, false)).collect();
         let steps = parts.iter().map(step).collect();
-        let sink = OpenedSink {
-            sink: Arc::new(script.clone()),
-            topics: Arc::default(),
-            number: 0,
-            kind: "script",
-            is_built_in: false,
-        };
+        let sink = OpenedSink { sink: erase(script.clone()), topics: Arc::default(), number: 0 };
         let mut attempt = script.attempt(Batch::new(parts), steps);
-        match attempt.encode_and_write(&sink, (), &crate::model::inbox::DedupePlan::default()).await.outcome {
+        match attempt
+            .encode_and_write(&sink, session(), &crate::model::inbox::DedupePlan::default())
+            .await
+            .outcome
+        {
             TransactionOutcome::Committed(_) => assert!(session_is_open),
             TransactionOutcome::RolledBack(failure) => {
                 assert_eq!((session_is_open, failure.class), (false, Class::Timeout))
@@ -505,17 +508,15 @@ async fn new_topic_extends_the_sink_unless_tables_are_reread() {
     for reread in [false, true] {
         let script = ScriptedStore::successful();
         let sink = OpenedSink {
-            sink: Arc::new(script.clone()),
+            sink: erase(script.clone()),
             topics: Arc::new(["old".to_owned()].into()),
             number: 0,
-            kind: "script",
-            is_built_in: false,
         };
         let attempt = WriteAttempt {
             must_reopen_sink: reread,
             ..script.attempt(Batch::new(vec![part(0, false)]), Vec::new())
         };
-        let connected = attempt.ensure_connected(Some(SinkConnection { session: (), sink })).await;
+        let connected = attempt.ensure_connected(Some(SinkConnection { session: session(), sink })).await;
         assert_eq!(script.calls.all().contains(&"open more"), !reread);
         let topics = connected.ok().map(|connection| Vec::from_iter(connection.sink.topics.iter().cloned()));
         assert_eq!(topics, (!reread).then(|| vec!["old".to_owned(), "t".to_owned()]));

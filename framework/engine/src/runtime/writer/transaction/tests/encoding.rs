@@ -2,16 +2,18 @@
 
 use super::*;
 use crate::model::batch::Encoded;
+use crate::model::sink::Provenance;
 
 /// A sink that rejects some offsets, and remembers the size of each batch that it has encoded.
-struct RejectingSink {
+struct RejectingSink<const IS_BUILT_IN: bool> {
     rejected: Vec<i64>,
-    sizes: std::sync::Mutex<Vec<usize>>,
+    sizes: Arc<Mutex<Vec<usize>>>,
 }
 
 #[async_trait::async_trait]
-impl Sink<ScriptedStore> for RejectingSink {
+impl<const IS_BUILT_IN: bool> Sink<ScriptedStore> for RejectingSink<IS_BUILT_IN> {
     const KIND: &'static str = "rejecting";
+    const PROVENANCE: Provenance = if IS_BUILT_IN { Provenance::BuiltIn } else { Provenance::Custom };
     type Config = Vec<i64>;
 
     async fn open(rejected: Vec<i64>, _: &[String], (): &mut ()) -> Result<Self, SinkError> {
@@ -38,15 +40,20 @@ impl Sink<ScriptedStore> for RejectingSink {
 /// Encodes a batch with a new sink. Returns the bad offsets, and the sizes of the batches that the sink has
 /// seen.
 fn encode(batch: &mut Batch, number: u64, is_built_in: bool, rejected: &[i64]) -> (Vec<i64>, Vec<usize>) {
-    let sink = Arc::new(RejectingSink { rejected: rejected.to_vec(), sizes: Default::default() });
-    let opened = OpenedSink { sink, topics: Arc::default(), number, kind: "rejecting", is_built_in };
+    let (rejected, sizes) = (rejected.to_vec(), Arc::default());
+    let sink = if is_built_in {
+        erase(RejectingSink::<true> { rejected, sizes: Arc::clone(&sizes) })
+    } else {
+        erase(RejectingSink::<false> { rejected, sizes: Arc::clone(&sizes) })
+    };
+    let opened = OpenedSink { sink, topics: Arc::default(), number };
 
-    let bad = match opened.encode::<ScriptedStore>(batch) {
+    let bad = match opened.encode(batch) {
         Ok(()) => Vec::new(),
         Err(SinkError::Bad(records)) => records.iter().map(|bad| bad.offset).collect(),
         Err(SinkError::Failed(failure)) => panic!("{failure}"),
     };
-    (bad, opened.sink.sizes.lock().unwrap().clone())
+    (bad, sizes.lock().unwrap().clone())
 }
 
 #[test]

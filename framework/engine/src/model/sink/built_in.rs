@@ -1,0 +1,145 @@
+//! What only the sinks that come with oncesink can tell about their targets. Each default is the answer for a
+//! custom sink, about which nothing is known.
+
+use std::collections::BTreeSet;
+
+use async_trait::async_trait;
+
+use crate::model::diagnostic::Diagnostic;
+use crate::model::error::{Failure, SinkError};
+use crate::model::hazards::TopicHazards;
+use crate::model::preview::Touches;
+use crate::model::record::Record;
+use crate::model::recorded_keys::RecordedKeys;
+use crate::model::store::events::{NewField, TableKeys};
+use crate::model::tables::{TableAlteration, TargetTable};
+
+/// The answers that need no transaction. They do not depend on the type of the store.
+pub trait SinkFacts: Send + Sync {
+    /// Returns whether it is certain that no statement of the sink ends the transaction, although some may be
+    /// [foreign](crate::Statements::Foreign). Expressions, functions and triggers cannot end it.
+    fn never_commits(&self) -> bool {
+        false
+    }
+
+    /// Does the same as [`touches`](crate::Sink::touches) for a dead letter, which has never been written. Only
+    /// the current configuration therefore matters, and not what another one may have done with the record.
+    /// Returns `None` if that makes no difference.
+    fn letter_touches(&self, letter: &Record<'_>) -> Option<Touches> {
+        let _ = letter;
+        None
+    }
+
+    /// Returns whether [`holds_rows`](crate::Sink::holds_rows) concludes its answer from the stored offsets, so that
+    /// a message must not claim that the target has rows.
+    fn infers_rows(&self, topic: &str) -> bool {
+        let _ = topic;
+        false
+    }
+
+    /// Returns whether a record of the topic is known to do harm if it is written twice. If so, the answer of
+    /// [`holds_rows`](crate::Sink::holds_rows) is outdated as soon as the sink commits.
+    fn can_duplicate(&self, topic: &str) -> bool {
+        let _ = topic;
+        false
+    }
+
+    /// Returns the keys by which a topic's records find their rows. A table that is written without a key is
+    /// left out, and one that has not been created yet has no keys.
+    fn table_keys(&self, topic: &str) -> Vec<TableKeys> {
+        let _ = topic;
+        Vec::new()
+    }
+
+    /// Compares the keys that this newly opened instance has inferred for a topic with the recorded ones. If
+    /// it accepts a change, [`table_keys`](Self::table_keys) reports the replaced key from then on.
+    ///
+    /// # Errors
+    /// Fails if the instance must not be used.
+    fn check_keys(&self, topic: &str, recorded: &RecordedKeys) -> Result<(), Failure> {
+        let _ = (topic, recorded);
+        Ok(())
+    }
+
+    /// Returns the SQL tables that a topic is written to, if `verify` can compare them.
+    fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
+        let _ = topic;
+        Vec::new()
+    }
+
+    /// Returns whether the key of a record's row comes from its value, and is not in its Kafka key.
+    /// Compaction can then remove the last record of that row.
+    fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
+        let _ = record;
+        false
+    }
+
+    /// Returns a warning to log after a managed table has been changed. Call this on the sink that
+    /// [`foresee`](crate::Sink::foresee) returned, because that one knows the changed table.
+    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<Diagnostic> {
+        let _ = alteration;
+        None
+    }
+
+    /// Returns the columns that an alteration adds for a topic. Call this on the same sink as
+    /// [`alteration_warning`](Self::alteration_warning).
+    fn added_columns(&self, topic: &str, alteration: &TableAlteration) -> Vec<NewField> {
+        let _ = (topic, alteration);
+        Vec::new()
+    }
+
+    /// Returns what is known to spoil the rows of a topic. The engine decides whether the topic is read.
+    fn hazards(&self, topic: &str) -> TopicHazards {
+        let _ = topic;
+        TopicHazards::default()
+    }
+
+    /// Returns warnings about anything, such as a trigger, that can make a topic's tables differ from the
+    /// source tables that they replicate. `written` has all tables of the sink, including those of topics
+    /// that it was not opened for.
+    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<Diagnostic> {
+        let _ = (topic, written);
+        Vec::new()
+    }
+}
+
+/// Adds the answers that come from the target, which is read in a transaction of the type `Tx`.
+#[async_trait]
+pub trait BuiltInSink<Tx: Send>: SinkFacts {
+    /// Returns whether it is certain that no record takes effect twice if a topic is written again from its
+    /// beginning.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`holds_rows`](crate::Sink::holds_rows).
+    async fn can_start_over(&self, tx: &mut Tx, topic: &str) -> Result<bool, SinkError> {
+        let _ = (tx, topic);
+        Ok(false)
+    }
+
+    /// Returns whether it is certain that no target of a topic has data that its records could have written.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`holds_rows`](crate::Sink::holds_rows).
+    async fn is_known_empty(&self, tx: &mut Tx, topic: &str) -> Result<bool, SinkError> {
+        let _ = (tx, topic);
+        Ok(false)
+    }
+
+    /// Returns the names of the triggers that would fire again for existing rows if a topic were read again.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`holds_rows`](crate::Sink::holds_rows).
+    async fn refired_triggers(&self, tx: &mut Tx, topic: &str) -> Result<Vec<String>, SinkError> {
+        let _ = (tx, topic);
+        Ok(Vec::new())
+    }
+}
+
+pub(super) struct NothingKnown;
+
+impl SinkFacts for NothingKnown {}
+
+impl<Tx: Send> BuiltInSink<Tx> for NothingKnown {}

@@ -1,0 +1,88 @@
+//! What the table sink tells the engine beyond the methods of `Sink`.
+//!
+//! An inherent method of `TableSink` takes precedence over a trait method of the same name, so none of these
+//! recurses.
+
+use std::collections::BTreeSet;
+
+use async_trait::async_trait;
+use oncesink_engine::internal::sink::{BuiltInSink, SinkFacts};
+use oncesink_engine::internal::store::events::TableKeys;
+use oncesink_engine::internal::tables::{RecordedKeys, TargetTable, TopicHazards};
+use oncesink_engine::internal::unknown_fields::NewField;
+use oncesink_engine::tables::TableAlteration;
+use oncesink_engine::{Diagnostic, Failure, Record, SinkError, Touches};
+
+use super::{Database, TableSink};
+use crate::config::TableSinkConfig;
+use crate::table::mode::Mode;
+
+impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
+    fn never_commits(&self) -> bool {
+        !self.calls_procedure
+    }
+
+    fn infers_rows(&self, topic: &str) -> bool {
+        let mappings = self.mappings.all_of(topic).unwrap_or_default();
+        mappings
+            .iter()
+            .any(|mapping| mapping.doubles() && (mapping.is_statement() || mapping.mode == Mode::Update))
+    }
+
+    fn can_duplicate(&self, topic: &str) -> bool {
+        let mappings = self.mappings.all_of(topic).unwrap_or_default();
+        mappings.iter().any(|mapping| mapping.doubles() || mapping.may_double())
+    }
+
+    fn table_keys(&self, topic: &str) -> Vec<TableKeys> {
+        self.table_keys(topic)
+    }
+
+    fn check_keys(&self, topic: &str, recorded: &RecordedKeys) -> Result<(), Failure> {
+        self.check_keys(topic, recorded)
+    }
+
+    fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
+        self.mappings.target_tables(topic)
+    }
+
+    fn letter_touches(&self, letter: &Record<'_>) -> Option<Touches> {
+        Some(self.mappings.letter_touches(letter))
+    }
+
+    fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
+        self.mappings.has_row_key_only_in_value(record, |step| step.mapping.key.clone())
+    }
+
+    fn added_columns(&self, topic: &str, alteration: &TableAlteration) -> Vec<NewField> {
+        let added = self.mappings.added_columns.get(topic).into_iter().flatten();
+        added.filter(|(sql, _)| *sql == alteration.sql).map(|(_, column)| column.clone()).collect()
+    }
+
+    fn hazards(&self, topic: &str) -> TopicHazards {
+        self.mappings.hazards(topic)
+    }
+
+    fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<Diagnostic> {
+        self.mappings.table_warnings(topic, written)
+    }
+
+    fn alteration_warning(&self, alteration: &TableAlteration) -> Option<Diagnostic> {
+        self.mappings.alteration_warnings.get(&alteration.sql).cloned()
+    }
+}
+
+#[async_trait]
+impl<D: Database, C: TableSinkConfig> BuiltInSink<D::Tx> for TableSink<D, C> {
+    async fn can_start_over(&self, tx: &mut D::Tx, topic: &str) -> Result<bool, SinkError> {
+        self.can_start_over(tx, topic).await
+    }
+
+    async fn is_known_empty(&self, tx: &mut D::Tx, topic: &str) -> Result<bool, SinkError> {
+        self.is_known_empty(tx, topic).await
+    }
+
+    async fn refired_triggers(&self, tx: &mut D::Tx, topic: &str) -> Result<Vec<String>, SinkError> {
+        self.refired_triggers(tx, topic).await
+    }
+}
