@@ -48,8 +48,9 @@ pub mod dialect {
 
 /// What a connector needs for replica mode.
 pub mod replica {
+    pub use crate::dialect::command::SqlCommand;
     pub use crate::replica::is_configured;
-    pub use crate::table::object::{SqlCommand, TableObject, require_policies};
+    pub use crate::table::object::{TableObject, require_policies};
 }
 
 /// What a connector needs for the time zone of its sessions.

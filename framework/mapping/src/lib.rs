@@ -12,6 +12,7 @@ pub mod value;
 
 mod convert;
 mod decode;
+mod typed;
 
 mod batch;
 mod config;
@@ -39,5 +40,5 @@ pub mod internal;
 mod layer_check;
 pub mod plan;
 
-pub use decode::typed::{Change, Decode, MaybeUnchanged, Operation};
 pub use sink::{Database, TableSink};
+pub use typed::{Change, Decode, MaybeUnchanged, Operation};

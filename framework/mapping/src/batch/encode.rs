@@ -13,10 +13,10 @@ use oncesink_engine::{BadRecord, Batch, Class, Diagnostic, Failure, Reason, Sink
 use super::changes::{Changes, RecordPosition};
 use super::equal_keys::EqualKeys;
 use super::stages::{StageBuilder, Staging};
+use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::route::topic::{TableRoute, TopicRoutes};
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 /// A table with a write mode and a key. Topics that have all three in common are written together.
 #[derive(Debug)]

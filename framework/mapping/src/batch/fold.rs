@@ -34,10 +34,10 @@ use super::merge::RowVersion;
 use super::merged_fields::MergedFields;
 use super::order::{ChangeSequence, OrderRules};
 use super::rows::{RowGroup, RowGroups, RowPosition};
+use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 /// What a write does if its row does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

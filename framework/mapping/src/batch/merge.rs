@@ -16,7 +16,8 @@ use crate::decode::arena::RecordArena;
 use crate::dialect::capability::Class;
 use crate::map::mapping::{Mapping, column_of};
 use crate::map::source::ColumnSource;
-use crate::table::column::{NonFinite, Table};
+use crate::table::column::Table;
+use crate::value::non_finite::NonFinite;
 use crate::value::{self, ConversionError, Value};
 use oncesink_engine::internal::path::Path;
 

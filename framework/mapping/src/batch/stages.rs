@@ -34,6 +34,7 @@ use super::merged_keys::MergedKeys;
 use super::order::{ChangeSequence, OrderRules};
 use super::rows::{RowGroups, RowPosition};
 use crate::decode::arena::RecordArena;
+use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::map::row::RowBuilder;
 use crate::route::records::RecordReader;
@@ -41,7 +42,6 @@ use crate::route::step::{RecordResult, RowAction, RowStep, StepKind};
 use crate::route::topic::TopicRoutes;
 use crate::route::unread::counter::UnknownFieldCounter;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 /// Whether several records may share a stage.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -11,9 +11,9 @@ use crate::batch::changes::{Changes, SelectedRows};
 use crate::batch::encode::{EncodedBatch, TopicMappings};
 use crate::batch::equal_keys::EqualKeys;
 use crate::config::{ConfiguredTableMappings, TableSinkConfig};
+use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::table::column::{AcceptedValueKind, Cell, Column, Table};
-use crate::table::mode::Mode;
 use crate::value::{ColumnReadOptions, ConversionError};
 use oncesink_engine::Account;
 

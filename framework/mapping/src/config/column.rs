@@ -148,7 +148,7 @@ impl TryFrom<ColumnOptions> for ColumnConfig {
         const MORE: &str = "this connector accepts only one field path or a constant for a column, and does not support \
              add, join or optional";
         let from = match keys.from.as_slice() {
-            _ if keys.sql.is_some() => return Err(crate::expression::UNSUPPORTED),
+            _ if keys.sql.is_some() => return Err(crate::config::UNSUPPORTED_EXPRESSION),
             _ if keys.time_format.is_some() => return Err("this connector does not support time_format"),
             _ if keys.round.is_some() || keys.timestamp_converter.is_some() => {
                 return Err("this connector does not support round or timestamp_converter");

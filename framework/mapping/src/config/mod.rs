@@ -40,6 +40,10 @@ use crate::config::table_config::Config;
 use crate::config::template::TableName;
 use crate::value::session_zone::SessionZone;
 
+/// The error for a connector that cannot place expressions in its statements.
+pub(crate) const UNSUPPORTED_EXPRESSION: &str =
+    "this connector does not support a SQL expression for a column";
+
 /// The reference for the options in `[sinks.<name>.table]`, which is appended to that of the engine.
 pub const REFERENCE: &str = include_str!("../reference.toml");
 

@@ -16,7 +16,7 @@ use crate::config::router::RegexRouter;
 use crate::config::template::{PlaceholderValues, TableName};
 use crate::convert::options::{EpochUnitOption, JdbcSink};
 use crate::decode::text::TextFormat;
-use crate::table::mode::Mode;
+use crate::dialect::mode::Mode;
 use crate::value::{ValueInterpretation, Zone};
 
 /// One table mapping, which says where some records of a topic go and how they are written. It has the

@@ -11,7 +11,7 @@ use serde::de::{self, Deserializer, Visitor};
 
 use super::{ColumnOptions, TableMappingSection};
 use crate::dialect::capability::{self, OptionRule};
-use crate::table::mode::Mode;
+use crate::dialect::mode::Mode;
 use crate::value::ValueInterpretation;
 use oncesink_engine::internal::path::Path;
 

@@ -15,7 +15,7 @@ use crate::decode::json;
 use crate::decode::object::FieldValue;
 use crate::decode::schema::{Encoding, LogicalType, Schema};
 use crate::dialect::capability::Class;
-use crate::table::column::NonFinite;
+use crate::value::non_finite::NonFinite;
 use crate::value::time_format::TimeFormat;
 use crate::value::{self, ConversionError, TimeKind, Value, ValueInterpretation, unscaled};
 

@@ -13,7 +13,7 @@ use crate::decode::markers::{self, UNITS, YEAR, YEAR_1, YEAR_10000};
 use crate::decode::schema::{Encoding, LogicalType, Schema};
 use crate::decode::structured::{self, StructuredTime};
 use crate::dialect::capability::Class;
-use crate::table::column::NonFinite;
+use crate::value::non_finite::NonFinite;
 use crate::value::{
     self, ColumnReadOptions, ConversionError, DAY, EpochUnit, TIME_OF_DAY_UNITS, TIMESTAMP_UNITS, TimeKind,
     Value, ValueInterpretation, iso,

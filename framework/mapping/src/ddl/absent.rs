@@ -11,12 +11,12 @@ use crate::config::template::TableName;
 use crate::convert::options::ValueConversion;
 use crate::declared::{DeclaredTable, TableFactory};
 use crate::decode::arena::RecordArena;
+use crate::dialect::mode::Mode;
 use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::route::router::RecordRouter;
 use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::route::topic::{TableRoute, TopicRoutes};
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 use oncesink_engine::internal::path::Path;
 
 impl<T: Table> TableFactory<T> {

@@ -17,11 +17,11 @@ use crate::convert::options::ValueConversion;
 use crate::decode::debezium::DELETED;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
+use crate::dialect::mode::Mode;
 use crate::dialect::types::ColumnType;
 use crate::map::flatten::RowFlattener;
 use crate::map::projection::Projection;
 use crate::table::column::Column;
-use crate::table::mode::Mode;
 use crate::value::{EpochUnit, ValueInterpretation};
 use oncesink_engine::internal::path::Path;
 

@@ -3,7 +3,7 @@
 //! The Postgres JDBC driver has two constants for `infinity` and `-infinity`. Debezium converts them like
 //! real times, so the result depends on the type, the unit and the release, and often overflows.
 
-use crate::table::column::NonFinite::{self, Infinity, MinusInfinity};
+use crate::value::non_finite::NonFinite::{self, Infinity, MinusInfinity};
 use crate::value::{DAY, EpochUnit};
 
 /// The constants of the Postgres JDBC driver for `infinity` and `-infinity`.

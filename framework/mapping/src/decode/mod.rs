@@ -3,7 +3,7 @@
 //! [`document::DocumentDecoder`] is the entry point. It recognizes the format, and calls the module for it. A
 //! decoder provides the top-level fields as typed values, and anything nested as JSON text.
 //!
-//! [`typed`] gives the same values to custom sinks, as their own serde types.
+//! [`crate::typed`] gives the same values to custom sinks, as their own serde types.
 //!
 //! Decoders know nothing about tables, and they do not guess. What a record does not reveal, such as the
 //! names of CSV fields, comes from the configuration.
@@ -34,7 +34,6 @@ pub(crate) mod schema;
 pub(crate) mod schema_file;
 pub(crate) mod structured;
 pub(crate) mod text;
-pub(crate) mod typed;
 pub(crate) mod unsupported;
 
 pub(crate) use connect::may_be_envelope;

@@ -4,7 +4,7 @@
 
 use super::json;
 use super::schema::LogicalType;
-use crate::table::column::NonFinite;
+use crate::value::non_finite::NonFinite;
 use crate::value::{iso, unscaled};
 
 const DATE: [&str; 3] = ["year", "month", "day"];

@@ -3,10 +3,12 @@
 //! Invariant: no shared code outside this module asks which database it works for. It reads a [`SqlDialect`].
 
 pub mod capability;
+pub(crate) mod command;
 pub(crate) mod ddl;
 pub(crate) mod epoch_columns;
 pub(crate) mod jdbc;
 pub(crate) mod json;
+pub(crate) mod mode;
 pub(crate) mod mysql;
 pub(crate) mod names;
 mod operands;
@@ -21,7 +23,7 @@ use self::ddl::DdlForms;
 use self::names::NameRules;
 use self::tokens::LexicalRules;
 use self::types::{ColumnType, TypeRules};
-use crate::table::mode::Mode;
+use crate::dialect::mode::Mode;
 
 /// The dialects of the bundled databases.
 pub(crate) static BUNDLED: [&SqlDialect; 3] = [&postgres::POSTGRES, &mysql::MYSQL, &sqlite::SQLITE];

@@ -5,7 +5,7 @@
 
 use super::SqlDialect;
 use super::tokens::{SqlToken, SqlTokenKind};
-use crate::table::object::SqlCommand;
+use crate::dialect::command::SqlCommand;
 
 /// The words that can stand between the first keyword of a write and its table.
 const MODIFIERS: [&str; 5] = ["low_priority", "high_priority", "delayed", "quick", "ignore"];

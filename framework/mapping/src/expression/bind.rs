@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use oncesink_engine::{BadRecord, Reason, Record};
 
-use super::{ColumnExpression, ParsedExpression, UNSUPPORTED};
-use crate::config::TableMappingSection;
+use super::{ColumnExpression, ParsedExpression};
+use crate::config::{TableMappingSection, UNSUPPORTED_EXPRESSION};
 use crate::declared::{DeclaredTable, TableFactory};
 use crate::map::mapping::Mapping;
 use crate::route::topic::TableRoute;
@@ -46,7 +46,7 @@ impl<T: Table> TableFactory<T> {
         for (expression, parameters) in expressions.iter() {
             let first = extended.columns().len();
             extended = (self.extended)(&extended, self.copy(parameters));
-            let columns = extended.columns_mut().ok_or_else(|| expression.mistake(UNSUPPORTED))?;
+            let columns = extended.columns_mut().ok_or_else(|| expression.mistake(UNSUPPORTED_EXPRESSION))?;
             let computed = &mut columns[expression.column];
             let Column { name, required, .. } = computed.clone();
             (computed.takes, computed.required, computed.not_null) =

@@ -15,7 +15,7 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 pub(crate) use bind::ExpressionBinding;
-pub(crate) use parse::{ParsedExpression, UNSUPPORTED};
+pub(crate) use parse::ParsedExpression;
 
 use crate::batch::merge::MergeRules;
 use crate::dialect::tokens::is_name_char;

@@ -8,9 +8,6 @@ use crate::map::mapping::column_of;
 use crate::statement::Statement;
 use crate::table::column::{AcceptedValueKind, Table};
 
-/// The error for a connector that cannot place expressions in its statements.
-pub(crate) const UNSUPPORTED: &str = "this connector does not support a SQL expression for a column";
-
 /// The expression of one column, before the types of its parameters are known.
 #[derive(Clone, Debug)]
 pub(crate) struct ParsedExpression {

@@ -26,8 +26,8 @@ use crate::decode::document::Document;
 use crate::decode::error::RecordError;
 use crate::dialect::SqlDialect;
 use crate::dialect::capability::{self, OptionalFeature};
+use crate::dialect::mode::Mode;
 use crate::table::column::{AcceptedValueKind, Column, Table};
-use crate::table::mode::Mode;
 use crate::value::{ColumnReadOptions, ConversionError, Zone};
 
 /// Says how the records of one table mapping become rows of its table.
@@ -169,7 +169,7 @@ impl<T: Table> Mapping<T> {
     /// Fails like [`Mapping::compile`].
     pub fn of(mut section: TableMappingSection, table: Arc<T>) -> Result<Self, String> {
         if let Some((name, keys)) = section.columns.iter().find(|(_, keys)| keys.value.sql.is_some()) {
-            return Err(keys.mistake(&format!("columns.{name}: {}", crate::expression::UNSUPPORTED)));
+            return Err(keys.mistake(&format!("columns.{name}: {}", crate::config::UNSUPPORTED_EXPRESSION)));
         }
         check_supported(&section, &*table)?;
 

@@ -6,9 +6,10 @@
 use oncesink_engine::{Diagnostic, Failure};
 
 use super::mapping::Mapping;
+use crate::dialect::command::SqlCommand;
+use crate::dialect::mode::Mode;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
-use crate::table::object::{SqlCommand, TableObject, require_policies};
+use crate::table::object::{TableObject, require_policies};
 
 impl<T: Table> Mapping<T> {
     /// Fails if row-level security allows no row for a command that the mapping can run.

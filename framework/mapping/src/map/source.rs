@@ -12,8 +12,8 @@ use crate::config::{ColumnOptions, FieldPath, NullRowsAction, RecordFilter, Tabl
 use crate::convert::options::ValueConversion;
 use crate::decode::debezium::DELETED;
 use crate::dialect::capability::Class;
+use crate::dialect::mode::Mode;
 use crate::table::column::{AcceptedValueKind, Column, Table};
-use crate::table::mode::Mode;
 use crate::value::{EpochUnit, ValueInterpretation};
 use oncesink_engine::internal::path::Path;
 

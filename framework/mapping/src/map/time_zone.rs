@@ -6,8 +6,8 @@
 
 use super::mapping::Mapping;
 use crate::dialect::capability::Class;
+use crate::dialect::mode::Mode;
 use crate::table::column::{AcceptedValueKind, Table};
-use crate::table::mode::Mode;
 use crate::table::object::{Computation, TableObject};
 use crate::value::session_zone::{DatabaseZone, SessionZone};
 use crate::value::wall_time::ParsedTimestamp;

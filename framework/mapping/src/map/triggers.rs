@@ -5,10 +5,10 @@ use oncesink_engine::{Diagnostic, Severity};
 
 use super::mapping::Mapping;
 use crate::config::TableMappingSection;
+use crate::dialect::mode::Mode;
 use crate::table::behaviour::TableBehaviour;
 use crate::table::column::Table;
 use crate::table::insert_triggers::InsertTriggers;
-use crate::table::mode::Mode;
 use crate::table::trigger::Trigger;
 
 impl TableBehaviour {

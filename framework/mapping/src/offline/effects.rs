@@ -9,11 +9,11 @@ use crate::convert::ColumnConverter;
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
 use crate::dialect::capability::Class;
+use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::route::records::RecordReader;
 use crate::route::step::{RowAction, StepKind};
 use crate::table::column::{AcceptedValueKind, Table};
-use crate::table::mode::Mode;
 use crate::value::{self, ColumnReadOptions, Value, ValueInterpretation, iso};
 
 /// One change that a record makes to a table.

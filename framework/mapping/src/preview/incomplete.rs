@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use oncesink_engine::{Diagnostic, Record};
 
 use crate::decode::arena::RecordArena;
+use crate::dialect::mode::Mode;
 use crate::route::records::RecordReader;
 use crate::route::step::RowAction;
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 /// Returns a warning for each table mapping in which all sampled upserts omit a required column.
 pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {

@@ -10,10 +10,10 @@ use oncesink_engine::{BadRecord, Reason, Record};
 use super::topic::{TableRoute, TopicRoutes};
 use crate::config::FieldPath;
 use crate::decode::document::{Document, DocumentDecoder};
+use crate::dialect::mode::Mode;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::source::ColumnSource;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 const MEMBERS: [&str; 2] = ["schema", "payload"];
 

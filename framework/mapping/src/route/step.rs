@@ -15,12 +15,12 @@ use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::schema::Schema;
+use crate::dialect::mode::Mode;
 use crate::map::excluded::Cutter;
 use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
 use crate::map::projection::{self, Projection};
 use crate::map::source::ColumnSource;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 /// The result of processing one record.
 pub(crate) type RecordResult = Result<(), Box<BadRecord>>;

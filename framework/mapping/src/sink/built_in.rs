@@ -15,7 +15,7 @@ use oncesink_engine::{Diagnostic, Failure, Record, SinkError, Touches};
 
 use super::{Database, TableSink};
 use crate::config::TableSinkConfig;
-use crate::table::mode::Mode;
+use crate::dialect::mode::Mode;
 
 impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
     fn never_commits(&self) -> bool {

@@ -5,8 +5,8 @@ use std::sync::{Mutex, PoisonError};
 
 use super::changes::TableChanges;
 use super::steps::{Operation, Step};
+use crate::dialect::mode::Mode;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 impl<T: Table> Step<'_, T> {
     /// Warns if this step has partial records for a table whose triggers our account cannot see.

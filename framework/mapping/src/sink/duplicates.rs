@@ -9,8 +9,8 @@ use oncesink_engine::{Batch, Failure, Preview, Reason, Record, SinkError};
 
 use super::changes::TableChanges;
 use crate::batch::encode::TopicMappings;
+use crate::dialect::mode::Mode;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 use crate::table::trigger::Trigger;
 
 fn causes() -> String {

@@ -7,9 +7,9 @@ use oncesink_engine::{Batch, Class, Failure, Reason, SinkError};
 
 use super::{Database, StoredOffsetRow, TableSink};
 use crate::batch::changes::RecordPosition;
+use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 /// Returns whether the partition of an offset row is written to this table.
 pub(super) fn writes_to_table((_, _, _, sink): &StoredOffsetRow, target: &str) -> bool {

@@ -14,9 +14,9 @@
 use super::changes::TableChanges;
 use super::steps::Operation;
 use crate::batch::rows::RowGroup;
+use crate::dialect::mode::Mode;
 use crate::table::column::{AcceptedValueKind, Table};
 use crate::table::insert_triggers::InsertTriggers;
-use crate::table::mode::Mode;
 
 /// Returns the operation that writes a row that needs no lookup.
 pub(super) fn plain_write_operation<T>(table_changes: &TableChanges<T>) -> Operation {

@@ -6,10 +6,10 @@ use oncesink_engine::{BadRecord, Batch, Reason, Record};
 
 use crate::batch::encode::TopicMappings;
 use crate::decode::arena::RecordArena;
+use crate::dialect::mode::Mode;
 use crate::route::records::RecordReader;
 use crate::route::step::RowAction;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 const PLACEHOLDER: &str = ", and the event cannot create it, because it has Debezium's placeholder for an unchanged large value. \
      This happens if a key was changed, or if Debezium resends an update of a row that was deleted later. To \

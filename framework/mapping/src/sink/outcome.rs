@@ -11,9 +11,9 @@ use oncesink_engine::{BadRecord, Batch, Class, Failure, Reason, SinkError, Writt
 use super::changes::BatchChanges;
 use crate::batch::changes::RecordPosition;
 use crate::batch::encode::{missing_rows, none_unmatched};
+use crate::dialect::mode::Mode;
 use crate::route::tombstones::describe_lone_tombstone;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 /// The `changes_index` of a step, and a record whose row it did not find.
 pub type MissingRow = (usize, RecordPosition);

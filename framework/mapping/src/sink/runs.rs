@@ -4,8 +4,8 @@ use std::collections::HashSet;
 
 use super::changes::TableChanges;
 use super::steps::{Operation, Step, StepRow};
+use crate::dialect::mode::Mode;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 /// Consecutive rows of a step, with the columns that a statement binds for each of them.
 #[non_exhaustive]

@@ -12,8 +12,8 @@ use super::changes::BatchChanges;
 use super::outcome::{BatchSummary, MissingRow};
 use super::steps::{Operation, Step};
 use crate::batch::encode::TopicMappings;
+use crate::dialect::mode::Mode;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 /// A batch with more changes than this for each merged row is split instead. Writing every change of a busy
 /// key would cost the server more than the additional transactions.

@@ -15,8 +15,8 @@ use std::collections::HashSet;
 
 use super::runs::Run;
 use super::steps::{Operation, Step};
+use crate::dialect::mode::Mode;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 use crate::table::trigger::Trigger;
 
 impl<T: Table> Step<'_, T> {

@@ -6,13 +6,14 @@ use std::fmt;
 use oncesink_engine::Reason;
 
 use super::behaviour::{TableBehaviour, UNOBSERVED};
-use super::mode::Mode;
 use super::object::TableObject;
 use super::quote;
 use super::typed::TypedValue;
 use crate::dialect::SqlDialect;
 use crate::dialect::capability::{Class, Target};
 use crate::dialect::ddl::ColumnAttributes;
+use crate::dialect::mode::Mode;
+use crate::value::non_finite::NonFinite;
 use crate::value::session_zone::SessionZone;
 use crate::value::{ColumnReadOptions, ConversionError, ValueInterpretation};
 
@@ -112,35 +113,6 @@ pub struct ColumnTypeDetail {
     /// Whether a boolean type is a small integer, which can hold more than 0 and 1.
     #[doc(hidden)]
     pub is_integer: bool,
-}
-
-/// A special time or number that JSON cannot express, but a schema or a change event can.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NonFinite {
-    /// Greater than every other value.
-    Infinity,
-    /// Less than every other value.
-    MinusInfinity,
-    /// Not a number.
-    NaN,
-}
-
-impl NonFinite {
-    /// Returns the JSON that stands for this value in an array on its way to [`Table::encode`].
-    #[doc(hidden)]
-    pub const fn as_element(self) -> &'static str {
-        match self {
-            Self::Infinity => r#"{"non_finite":"Infinity"}"#,
-            Self::MinusInfinity => r#"{"non_finite":"-Infinity"}"#,
-            Self::NaN => r#"{"non_finite":"NaN"}"#,
-        }
-    }
-
-    /// Reverses [`NonFinite::as_element`].
-    #[doc(hidden)]
-    pub fn from_element(raw: &str) -> Option<Self> {
-        [Self::Infinity, Self::MinusInfinity, Self::NaN].into_iter().find(|value| value.as_element() == raw)
-    }
 }
 
 /// A table that a connector has read from its catalog.

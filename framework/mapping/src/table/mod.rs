@@ -4,7 +4,6 @@ pub(crate) mod behaviour;
 pub(crate) mod column;
 pub(crate) mod index_advice;
 pub(crate) mod insert_triggers;
-pub(crate) mod mode;
 pub(crate) mod object;
 pub mod quote;
 pub(crate) mod trigger;

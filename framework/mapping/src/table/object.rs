@@ -2,6 +2,7 @@
 
 use oncesink_engine::Failure;
 
+use crate::dialect::command::SqlCommand;
 use crate::value::session_zone::DatabaseZone;
 
 /// An object from the catalog. A connector lists only those that matter in the store's current mode. A `fix`
@@ -72,28 +73,6 @@ pub enum Computation {
         name: String,
         sql: String,
     },
-}
-
-/// A command that a row-level security policy can apply to.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum SqlCommand {
-    Select,
-    Insert,
-    Update,
-    Delete,
-}
-
-impl SqlCommand {
-    pub const fn keyword(self) -> &'static str {
-        match self {
-            Self::Select => "SELECT",
-            Self::Insert => "INSERT",
-            Self::Update => "UPDATE",
-            Self::Delete => "DELETE",
-        }
-    }
 }
 
 /// Checks that the `objects` of a table include no missing policy for a command that is needed.

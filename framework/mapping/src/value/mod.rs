@@ -6,6 +6,7 @@
 //! [`ConversionError`]. Its message never quotes the value.
 
 mod decimal;
+pub(crate) mod non_finite;
 pub use decimal::Decimal;
 pub(crate) use decimal::looks_like_code;
 mod epoch;

@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde::Serialize;
 
 use super::{ConversionError, EpochUnit, ValueInterpretation, unscaled};
-use crate::table::column::NonFinite;
+use crate::value::non_finite::NonFinite;
 
 /// One value of a record. It borrows from the record, or from the arena that lives as long as the record.
 ///

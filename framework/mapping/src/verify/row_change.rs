@@ -14,11 +14,11 @@ use crate::batch::fold::MissingRowAction;
 use crate::batch::merge::RowVersion;
 use crate::batch::stages::missing_row_action;
 use crate::decode::arena::RecordArena;
+use crate::dialect::mode::Mode;
 use crate::map::row::RowBuilder;
 use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 use crate::value::{self, Value};
 
 /// The lengths that stand for a cell without a value.

@@ -12,10 +12,10 @@ use crate::batch::changes::{Changes, RecordPosition, RowSet, SequencedRow};
 use crate::batch::fold::KeyFolder;
 use crate::batch::order::{ChangeSequence, OrderRules, WriteOrder};
 use crate::batch::rows::{RowGroups, RowPosition};
+use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 /// The approximate number of bytes of encoded row per byte of Avro or Protobuf.
 const ROW_BYTES_PER_BINARY_BYTE: usize = 2;

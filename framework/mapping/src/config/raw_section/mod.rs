@@ -20,7 +20,7 @@ use crate::config::router::RegexRouter;
 use crate::convert::options::{EpochUnitOption, JdbcSink};
 use crate::decode::csv::{CsvFormat, CsvHeaderPolicy};
 use crate::decode::text::TextFormat;
-use crate::table::mode::Mode;
+use crate::dialect::mode::Mode;
 use crate::value::Zone;
 use oncesink_engine::internal::path::Path;
 

@@ -12,7 +12,7 @@ pub use table::{as_key, mode, option, rules, written};
 pub use oncesink_engine::config::{ONE_WRITER, OptionalFeature};
 
 use super::{Capabilities, SqlDialect};
-use crate::table::mode::Mode;
+use crate::dialect::mode::Mode;
 
 /// Defines an enum with a constant `ALL` that lists its variants.
 macro_rules! listed {

@@ -3,7 +3,7 @@
 
 use super::Support::{Absent, No, With, Yes};
 use super::{CapabilityRow, Class, ONE_WRITER, OptionRule, OptionalFeature, Support, WriteModeRules};
-use crate::table::mode::Mode;
+use crate::dialect::mode::Mode;
 
 const fn row(postgres: Support, mysql: Support, sqlite: Support) -> CapabilityRow {
     CapabilityRow { postgres, mysql, sqlite }

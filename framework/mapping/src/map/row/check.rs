@@ -8,6 +8,7 @@ use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::{RowBuilder, updates_by_key};
 use crate::batch::encode::append_key;
+use crate::dialect::mode::Mode;
 use crate::map::key_advice::MERGES_EQUAL_KEYS;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::messages;
@@ -15,7 +16,6 @@ use crate::map::projection::UnmappedFieldPart;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 use crate::value::Value;
 
 impl<'b> RowBuilder<'b> {

@@ -7,10 +7,10 @@ use super::RowBuilder;
 use crate::batch::encode::append_key;
 use crate::convert::narrowing::Narrowing;
 use crate::dialect::capability::Class;
+use crate::dialect::mode::Mode;
 use crate::map::mapping::{Mapping, column_of};
 use crate::route::step::RowStep;
 use crate::table::column::Table;
-use crate::table::mode::Mode;
 
 /// Columns with times, each with the nanoseconds that follow its last whole second.
 type Fractions = Vec<(usize, i64)>;

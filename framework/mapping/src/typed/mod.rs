@@ -21,13 +21,13 @@ use serde::de::DeserializeOwned;
 pub use self::change::{Change, Operation};
 use self::deserializer::ValueDeserializer;
 pub use self::unchanged::MaybeUnchanged;
-use super::arena::RecordArena;
-use super::document::{Document, DocumentDecoder};
-use super::error::RecordError;
-use super::json;
-use super::key::RecordKey;
-use super::object::FieldValue;
 use crate::convert::ConversionContext;
+use crate::decode::arena::RecordArena;
+use crate::decode::document::{Document, DocumentDecoder};
+use crate::decode::error::RecordError;
+use crate::decode::json;
+use crate::decode::key::RecordKey;
+use crate::decode::object::FieldValue;
 use crate::value::Value;
 
 /// Adds methods to [`Record`] that deserialize its key and its value, whatever their format is.

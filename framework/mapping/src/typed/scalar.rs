@@ -12,7 +12,7 @@ use crate::convert::{ColumnConverter, ConversionContext};
 use crate::decode::object::FieldValue;
 use crate::decode::schema::LogicalType;
 use crate::dialect::capability::Class;
-use crate::table::column::NonFinite;
+use crate::value::non_finite::NonFinite;
 use crate::value::{self, ColumnReadOptions, ConversionError, Decimal, Value};
 
 /// A decoded value, with what its conversion needs.

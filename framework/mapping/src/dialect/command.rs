@@ -1,0 +1,23 @@
+//! The commands of SQL that read or change rows.
+
+/// A command that a row-level security policy can apply to.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum SqlCommand {
+    Select,
+    Insert,
+    Update,
+    Delete,
+}
+
+impl SqlCommand {
+    pub const fn keyword(self) -> &'static str {
+        match self {
+            Self::Select => "SELECT",
+            Self::Insert => "INSERT",
+            Self::Update => "UPDATE",
+            Self::Delete => "DELETE",
+        }
+    }
+}

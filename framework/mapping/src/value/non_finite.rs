@@ -1,0 +1,30 @@
+//! The special times and numbers that JSON cannot express.
+
+/// A special time or number that JSON cannot express, but a schema or a change event can.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NonFinite {
+    /// Greater than every other value.
+    Infinity,
+    /// Less than every other value.
+    MinusInfinity,
+    /// Not a number.
+    NaN,
+}
+
+impl NonFinite {
+    /// Returns the JSON that stands for this value in an array on its way to the encoder of a table.
+    #[doc(hidden)]
+    pub const fn as_element(self) -> &'static str {
+        match self {
+            Self::Infinity => r#"{"non_finite":"Infinity"}"#,
+            Self::MinusInfinity => r#"{"non_finite":"-Infinity"}"#,
+            Self::NaN => r#"{"non_finite":"NaN"}"#,
+        }
+    }
+
+    /// Reverses [`NonFinite::as_element`].
+    #[doc(hidden)]
+    pub fn from_element(raw: &str) -> Option<Self> {
+        [Self::Infinity, Self::MinusInfinity, Self::NaN].into_iter().find(|value| value.as_element() == raw)
+    }
+}
