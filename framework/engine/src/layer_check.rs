@@ -13,5 +13,6 @@ fn imports_point_only_downwards() {
             &["services"],
             &["internal", "model_check", "layer_check"],
         ],
+        &[],
     );
 }

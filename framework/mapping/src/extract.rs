@@ -22,11 +22,11 @@ use crate::decode::object::FieldValue;
 use crate::dialect::capability::Class;
 use crate::map::excluded::Cutter;
 use crate::map::mapping::Mapping;
-use crate::map::row::RowBuilder;
 use crate::map::source::ColumnSource;
-use crate::route::records::RecordReader;
 use crate::route::step::{RowAction, RowStep, StepKind};
 use crate::route::topic::TableRoute;
+use crate::row::RowBuilder;
+use crate::row::records::RecordReader;
 use crate::table::column::{AcceptedValueKind, Cell, Column, Table};
 use crate::value::{self, ColumnReadOptions, ConversionError, Value, ValueInterpretation};
 

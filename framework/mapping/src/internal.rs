@@ -1,10 +1,10 @@
 //! Items that only oncesink's own crates need. They may change in any version.
 
-pub use crate::batch::text_version;
 pub use crate::config::REFERENCE;
 pub use crate::config::naming::snake_case;
 pub use crate::config::router::{RegexRouter, ReplacementPart};
-pub use crate::expression::ColumnExpression;
+pub use crate::map::expression::ColumnExpression;
+pub use crate::map::text_version;
 pub use crate::origin::{
     FindRowsByOffset, OffsetKey, ProducedRows, ProducedTableRows, TableWithSourceOffsets,
 };

@@ -3,35 +3,27 @@
 //!
 //! This crate does not depend on a database driver. Each connector builds its own statements.
 
-// The modules form layers, from the lowest to the highest. A module imports only from its own layer and from
-// lower ones, which `layer_check` checks.
-
-mod dialect;
-mod table;
-pub mod value;
-
-mod convert;
-mod decode;
-mod typed;
-
+// Each module is a layer, and imports only from those that come before it in `layer_check`.
 mod batch;
 mod config;
-mod declared;
-mod expression;
-mod map;
-mod route;
-pub mod statement;
-
+mod convert;
 mod ddl;
+mod declared;
+mod decode;
+mod dialect;
 mod extract;
+mod map;
 mod offline;
 mod origin;
 mod preview;
-mod read_tables;
 mod replica;
-// The documented trait `Database` uses the types of this module, so it is public.
-#[doc(hidden)]
-pub mod sink;
+mod route;
+mod row;
+mod sink;
+pub mod statement;
+mod table;
+mod typed;
+pub mod value;
 mod verify;
 
 #[doc(hidden)]

@@ -3,13 +3,13 @@
 use oncesink_engine::{Failure, Origin, Record};
 
 use crate::batch::encode::TopicMappings;
-use crate::batch::rows::RowGroups;
 use crate::decode::arena::RecordArena;
 use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
-use crate::route::records::RecordReader;
 use crate::route::step::RowAction;
+use crate::row::groups::RowGroups;
+use crate::row::records::RecordReader;
 use crate::table::column::{AcceptedValueKind, Table};
 
 /// A table whose rows store the partition and offset of the record that they came from.

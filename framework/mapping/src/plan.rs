@@ -14,8 +14,6 @@ pub use oncesink_engine::{
 pub use crate::batch::changes::{Changes, RecordPosition, SelectedRows};
 pub use crate::batch::encode::{EncodedBatch, TopicMappings, WriteTarget, missing_rows, none_unmatched};
 pub use crate::batch::equal_keys::EqualKeys;
-pub use crate::batch::merge::MergeRules;
-pub use crate::batch::rows::{EncodedCellIter, RowGroup, RowGroups, RowPosition};
 pub use crate::config::table_config::{
     ColumnConfig, ColumnFrom, Config, KeyFrom, TableConfig, TombstoneAction, UnknownFields,
 };
@@ -25,6 +23,8 @@ pub use crate::decode::schema_file::check_schema_files;
 pub use crate::dialect::capability;
 pub use crate::dialect::mode::Mode;
 pub use crate::map::mapping::Mapping;
+pub use crate::map::merge::MergeRules;
+pub use crate::row::groups::{EncodedCellIter, RowGroup, RowGroups, RowPosition};
 pub use crate::table::column::{AcceptedValueKind, Cell, Column, ColumnTypeDetail, Table};
 pub use crate::table::quote;
 pub use crate::table::typed::TypedValue;

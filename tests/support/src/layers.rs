@@ -186,7 +186,8 @@ fn read_modules(folder: &Path, parent: &[String], modules: &mut Vec<(Vec<String>
 }
 
 /// Panics if a module of the package imports from a higher layer. The lowest layer comes first.
-pub fn assert_imports_point_downwards(package: &str, layers: &[&[&str]]) {
+/// Each of the `exceptions` is such an import, as the message of the panic would name it.
+pub fn assert_imports_point_downwards(package: &str, layers: &[&[&str]], exceptions: &[&str]) {
     let source = Path::new(package).join("src");
     let crate_root = fs::read_to_string(source.join("lib.rs")).expect("readable source files");
     let mut modules = Vec::new();
@@ -204,6 +205,10 @@ pub fn assert_imports_point_downwards(package: &str, layers: &[&[&str]]) {
         }
     }
 
+    for exception in exceptions {
+        assert!(upward.iter().any(|import| import == exception), "remove the unused exception: {exception}");
+    }
+    upward.retain(|import| !exceptions.contains(&import.as_str()));
     assert!(upward.is_empty(), "move these items down, or their users up:\n{}", upward.join("\n"));
 }
 

@@ -1,8 +1,8 @@
 //! The changes that a batch makes to one target table, in the form that connectors read.
 
-use super::merge::MergeRules;
 use super::order::{ChangeSequence, WriteOrder};
-use super::rows::{RowGroup, RowGroups, RowPosition};
+use crate::map::merge::MergeRules;
+use crate::row::groups::{RowGroup, RowGroups, RowPosition};
 
 /// The index of the only group that the sets of deletes have.
 pub(crate) const DELETES_GROUP: usize = 0;
@@ -118,7 +118,7 @@ pub struct SelectedRows<'c> {
 
 impl<'c> SelectedRows<'c> {
     /// Returns the cells of the `nth` row.
-    pub fn cells(&self, nth: usize) -> super::rows::EncodedCellIter<'c> {
+    pub fn cells(&self, nth: usize) -> crate::row::groups::EncodedCellIter<'c> {
         self.group.cells(self.rows.get(nth).copied().unwrap_or(usize::MAX))
     }
 

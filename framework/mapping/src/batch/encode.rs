@@ -245,15 +245,3 @@ pub struct EncodedBatch {
     /// The counts of written, deleted, skipped and collapsed records.
     pub written: Written,
 }
-
-/// Appends one column to a key, in a form in which two keys are equal exactly when the database considers
-/// them equal.
-pub(crate) fn append_key<T: Table>(table: &T, column: usize, encoded: &[u8], key: &mut Vec<u8>) {
-    let start = key.len();
-    key.extend_from_slice(&[0; 4]);
-    table.key_form(column, encoded, key);
-    let length = (key.len() - start - 4) as u32;
-    if let Some(slot) = key.get_mut(start..start + 4) {
-        slot.copy_from_slice(&length.to_be_bytes());
-    }
-}

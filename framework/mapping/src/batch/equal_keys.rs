@@ -5,8 +5,9 @@
 
 use std::collections::HashMap;
 
-use super::encode::{WriteTarget, append_key};
-use super::rows::RowGroup;
+use super::encode::WriteTarget;
+use crate::row::append_key;
+use crate::row::groups::RowGroup;
 use crate::table::column::Table;
 
 /// Maps a key to the representative of the keys that are equal to it.

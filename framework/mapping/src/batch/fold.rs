@@ -30,13 +30,13 @@ use oncesink_engine::Counts;
 use self::totals::RunningTotal;
 use super::by_key::BytesMap;
 use super::changes::{Changes, DELETES_GROUP, RecordPosition, RowSet};
-use super::merge::RowVersion;
 use super::merged_fields::MergedFields;
 use super::order::{ChangeSequence, OrderRules};
-use super::rows::{RowGroup, RowGroups, RowPosition};
 use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
-use crate::map::row::RowBuilder;
+use crate::map::merge::RowVersion;
+use crate::row::RowBuilder;
+use crate::row::groups::{RowGroup, RowGroups, RowPosition};
 use crate::table::column::Table;
 
 /// What a write does if its row does not exist.

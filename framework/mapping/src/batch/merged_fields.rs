@@ -4,7 +4,7 @@
 
 use crate::decode::json_merge;
 use crate::map::mapping::Mapping;
-use crate::map::row::RowBuilder;
+use crate::row::RowBuilder;
 use crate::table::column::{Cell, Table};
 
 /// Each record copies the combined object, so a larger one is not combined any further.

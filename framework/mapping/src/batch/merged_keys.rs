@@ -11,10 +11,10 @@ use oncesink_engine::{BadRecord, Reason, Record, TopicPartition};
 use crate::convert::narrowing::Narrowing;
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
-use crate::map::row::RowBuilder;
-use crate::route::records::RecordReader;
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
+use crate::row::RowBuilder;
+use crate::row::records::RecordReader;
 use crate::table::column::Table;
 
 /// The records that have one stored key.

@@ -5,13 +5,12 @@ pub(crate) mod changes;
 pub(crate) mod encode;
 pub(crate) mod equal_keys;
 pub(crate) mod fold;
-pub(crate) mod merge;
 mod merged_fields;
 pub(crate) mod merged_keys;
 pub(crate) mod order;
 mod outside;
-pub(crate) mod rows;
+#[cfg(test)]
+mod path_tests;
 pub(crate) mod stages;
 #[cfg(test)]
 mod tests;
-pub mod text_version;

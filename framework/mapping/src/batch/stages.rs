@@ -27,20 +27,21 @@ use oncesink_engine::{BadRecord, Batch, Counts, Part, Reason, Record, SinkError,
 
 use self::current::CurrentStage;
 use super::changes::{Changes, RecordPosition};
-use super::encode::{EncodedBatch, TopicMappings, append_key};
+use super::encode::{EncodedBatch, TopicMappings};
 use super::equal_keys::EqualKeys;
 use super::fold::{CountedRecord, FoldInput, FoldOutcome, MissingRowAction};
 use super::merged_keys::MergedKeys;
 use super::order::{ChangeSequence, OrderRules};
-use super::rows::{RowGroups, RowPosition};
 use crate::decode::arena::RecordArena;
 use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
-use crate::map::row::RowBuilder;
-use crate::route::records::RecordReader;
 use crate::route::step::{RecordResult, RowAction, RowStep, StepKind};
 use crate::route::topic::TopicRoutes;
 use crate::route::unread::counter::UnknownFieldCounter;
+use crate::row::RowBuilder;
+use crate::row::append_key;
+use crate::row::groups::{RowGroups, RowPosition};
+use crate::row::records::RecordReader;
 use crate::table::column::Table;
 
 /// Whether several records may share a stage.
@@ -222,7 +223,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
 
                 let is_first_step = steps == 0;
                 self.count_step(part_index, step, is_first_step);
-                unknown_fields.count(step, row, &mut self.unknown_fields[part_index]);
+                unknown_fields.count(step, || row.unknown_fields(step), &mut self.unknown_fields[part_index]);
 
                 // A record can hold several values, such as the lines of a CSV text. `nth` numbers them.
                 let is_new_value = is_first_step || step.input.nth != previous_value_index;

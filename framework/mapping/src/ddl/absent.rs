@@ -20,17 +20,6 @@ use crate::table::column::Table;
 use oncesink_engine::internal::path::Path;
 
 impl<T: Table> TableFactory<T> {
-    /// Compiles a table mapping for an existing table.
-    pub(crate) fn map_table(
-        self,
-        section: TableMappingSection,
-        table: Arc<T>,
-    ) -> Result<TableRoute<T>, String> {
-        let mut mapping = Mapping::of(section, table)?;
-        mapping.table_factory = Some(self);
-        Ok(TableRoute::Write(Box::new(mapping)))
-    }
-
     /// Compiles a table mapping for a table that does not exist yet. It uses a placeholder table with the
     /// right name and no columns.
     pub(crate) fn map_absent_table(

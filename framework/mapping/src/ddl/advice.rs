@@ -9,17 +9,17 @@ use oncesink_engine::{BadRecord, Reason};
 
 use super::sql::comment;
 use super::widen::TypeChange;
+use crate::config::quoting::toml_key;
 use crate::convert::{ValueProducerKind, is_zero_date};
 use crate::decode::json;
 use crate::decode::text::TextFormat;
 use crate::decode::unsupported::has_control_bytes;
 use crate::dialect::capability::Class;
 use crate::map::key_advice::MERGES_EQUAL_KEYS;
-use crate::map::row::RowBuilder;
 use crate::map::source::ColumnSource;
-use crate::offline::toml_key;
 use crate::replica::binlog::BinlogReader;
 use crate::route::step::{RowAction, RowStep};
+use crate::row::RowBuilder;
 use crate::table::column::Table;
 use crate::value::{self, ColumnReadOptions, TIMESTAMP_UNITS, Value};
 

@@ -10,6 +10,7 @@ pub(crate) mod columns;
 pub(crate) mod generated_key;
 pub(crate) mod limits;
 pub(crate) mod needed;
+pub(crate) mod new_columns;
 mod promote;
 mod sample;
 pub(crate) mod sql;
@@ -33,7 +34,6 @@ use crate::decode::arena::RecordArena;
 use crate::decode::schema::Schema;
 use crate::map::mapping::Mapping;
 use crate::map::projection::Projection;
-use crate::replica::new_columns;
 use crate::route::router::RecordRouter;
 use crate::route::step::RowStep;
 use crate::route::topic::{TableRoute, TopicRoutes};
@@ -179,10 +179,12 @@ impl<T: Table> TopicMappings<T> {
             TableRoute::Skip(when) => Ok(TableRoute::Skip(when.clone())),
             TableRoute::Write(old) => match (old.written_section().clone(), &old.absent) {
                 (section, _) if !old.is_statement() && old.table.display() == new.display() => {
-                    table_factory.recompile(old, section, Arc::clone(new))
+                    table_factory.recompile(old, section, Arc::clone(new)).map(TableRoute::from)
                 }
                 (section, Some(name)) => table_factory.map_absent_table(section, name.clone()),
-                (section, None) => table_factory.recompile(old, section, Arc::clone(old.real_table())),
+                (section, None) => {
+                    table_factory.recompile(old, section, Arc::clone(old.real_table())).map(TableRoute::from)
+                }
             },
         };
         let mut mappings = Self::default();

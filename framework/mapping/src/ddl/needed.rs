@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
-use oncesink_engine::{Diagnostic, Record, SinkError};
+use oncesink_engine::{Diagnostic, Record};
 
 use super::advice::ColumnAdvice;
 use super::columns::ColumnTypeEvidence;
@@ -23,12 +23,11 @@ use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
 use crate::decode::text::TextFormat;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
-use crate::map::row::RowBuilder;
 use crate::map::{messages, projection};
 use crate::route::router::RecordRouter;
 use crate::route::step::RowAction;
 use crate::route::topic::TopicRoutes;
-use crate::sink::Database;
+use crate::row::RowBuilder;
 use crate::table::column::{Column, Table};
 
 /// The primary key of a table that exists.
@@ -74,39 +73,26 @@ pub trait DdlPlan: Send + Sync {
     ) -> Result<Vec<Box<dyn FieldSurvey>>, String>;
 }
 
-/// Reads the tables of these topics, some of which may be missing, and returns a plan without statements.
-pub async fn read_ddl_plan<D: Database>(
+/// Returns a plan without statements. `vacancies` has the qualified name of each table that the database lacks.
+pub(crate) fn empty_plan<T: Table>(
+    factory: TableFactory<T>,
     config: ConfiguredTableMappings,
-    topics: &[Arc<str>],
-    tx: &mut D::Tx,
-) -> Result<Box<dyn DdlPlan>, SinkError> {
-    let mut tables = HashMap::new();
-    let mut vacancies = HashMap::new();
-    for topic in topics {
-        for (heading, section) in config.sections(topic) {
-            let name = table_name(&section, topic).filter(|name| !tables.contains_key(name));
-            let Some(name) = name else { continue };
-            if let Some(full_name) = D::vacancy(tx, &name).await? {
-                vacancies.insert(name, full_name);
-            } else {
-                let table = D::read(tx, &name, &heading, &section).await?;
-                tables.insert(name, Arc::new(table));
-            }
-        }
-    }
-
-    Ok(Box::new(PlannedTables {
-        factory: D::TABLE_FACTORY,
+    requires_primary_key: bool,
+    tables: HashMap<TableName, Arc<T>>,
+    vacancies: HashMap<TableName, TableName>,
+) -> Box<dyn DdlPlan> {
+    Box::new(PlannedTables {
+        factory,
         config: Arc::new(config),
-        requires_primary_key: D::requires_primary_key(tx).await?,
+        requires_primary_key,
         tables,
         vacancies,
         additions: Vec::new(),
         advice: BTreeMap::new(),
-    }))
+    })
 }
 
-fn table_name(section: &TableMappingSection, topic: &str) -> Option<TableName> {
+pub(crate) fn table_name(section: &TableMappingSection, topic: &str) -> Option<TableName> {
     section.table(topic).ok().filter(|_| section.sql.is_none() && section.write_mode != WriteMode::Skip)
 }
 

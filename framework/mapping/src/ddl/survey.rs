@@ -13,10 +13,10 @@ use super::promote::Promotion;
 use crate::decode::arena::RecordArena;
 use crate::decode::json_merge::object;
 use crate::map::mapping::Mapping;
-use crate::map::row::RowBuilder;
 use crate::route::router::RecordRouter;
 use crate::route::step::RowAction;
 use crate::route::topic::TopicRoutes;
+use crate::row::RowBuilder;
 use crate::table::column::Table;
 
 /// The number of rows that are read for a list of names. A promotion reads all rows.

@@ -11,11 +11,11 @@ use crate::decode::arena::RecordArena;
 use crate::decode::json;
 use crate::map::mapping::UnknownFieldPolicy;
 use crate::map::messages;
-use crate::map::row::RowBuilder;
 use crate::map::source::ColumnSource;
 use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
+use crate::row::RowBuilder;
 use crate::table::column::{AcceptedValueKind, Table};
 
 /// What the rows for one table have had.

@@ -7,8 +7,8 @@ use crate::declared::DeclaredColumn;
 use crate::dialect::capability::Class;
 use crate::dialect::ddl::ColumnChange;
 use crate::dialect::types::ColumnType;
-use crate::map::row::RowBuilder;
 use crate::route::step::RowStep;
+use crate::row::RowBuilder;
 use crate::table::column::{Cell, Table};
 
 /// The length that is tried first for a column that needs one. An index has room for three such columns.

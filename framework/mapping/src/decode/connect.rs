@@ -42,7 +42,7 @@ pub(super) struct EnvelopeReader<'b> {
 }
 
 impl<'b> EnvelopeReader<'b> {
-    pub(super) fn for_one_record() -> Self {
+    pub(crate) fn for_one_record() -> Self {
         Self { frames: Vec::new(), shares_schemas: true }
     }
 

@@ -188,7 +188,7 @@ impl CsvFormat {
     }
 
     /// Returns the values of a text that consists of one line.
-    pub(super) fn only_line<'t>(&self, text: &'t str) -> Result<CsvLine<'t>, String> {
+    pub(crate) fn only_line<'t>(&self, text: &'t str) -> Result<CsvLine<'t>, String> {
         let mut rest = self.skip_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
         let line = self.line(&mut rest)?;
         match self.checked(line, true, 0)? {

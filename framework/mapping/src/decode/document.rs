@@ -237,7 +237,7 @@ impl<'b> DocumentDecoder<'b> {
     }
 
     /// Creates a decoder that is dropped after one record. It opens envelopes.
-    pub(super) fn for_one_record(arena: &'b RecordArena) -> Self {
+    pub(crate) fn for_one_record(arena: &'b RecordArena) -> Self {
         Self { envelopes: EnvelopeReader::for_one_record(), ..Self::new(true, arena) }
     }
 

@@ -105,7 +105,7 @@ pub(crate) fn is_value(text: &str) -> bool {
 }
 
 /// Fails if a text is not exactly one JSON value.
-pub(super) fn check_syntax(text: &str) -> Result<(), RecordError> {
+pub(crate) fn check_syntax(text: &str) -> Result<(), RecordError> {
     serde_json::from_str::<&RawValue>(text).map(drop).map_err(|error| syntax_error(&error))
 }
 

@@ -16,7 +16,7 @@ use crate::decode::object::Object;
 use crate::decode::schema::Schema;
 
 /// Returns whether [`complete`] may change a row. Most rows need no change.
-pub(super) fn is_incomplete(row: &Object<'_>, schema: &Schema, section: &TableMappingSection) -> bool {
+pub(crate) fn is_incomplete(row: &Object<'_>, schema: &Schema, section: &TableMappingSection) -> bool {
     let Some(declared) = schema.fields() else { return false };
     let has_default = |name: &str| schema.absent_field(name).is_some_and(|field| field.default.is_some());
     declared.len() != row.values.len()
@@ -28,7 +28,7 @@ pub(super) fn is_incomplete(row: &Object<'_>, schema: &Schema, section: &TableMa
 }
 
 /// Returns the JSON of a row with its declared fields.
-pub(super) fn complete(row: JsonNode<'_>, section: &TableMappingSection) -> Result<String, RecordError> {
+pub(crate) fn complete(row: JsonNode<'_>, section: &TableMappingSection) -> Result<String, RecordError> {
     let declared = row.schema.and_then(Schema::fields).filter(|_| row.raw.starts_with('{'));
     let Some((schema, declared)) = row.schema.zip(declared) else { return Ok(row.raw.to_owned()) };
 

@@ -102,7 +102,7 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Returns the cell that a source has given a column, without the excluded fields.
-    pub(super) fn cut_cell<'b>(
+    pub(crate) fn cut_cell<'b>(
         &self,
         column: usize,
         source: &ColumnSource,

@@ -20,7 +20,7 @@ pub(crate) const MERGES_EQUAL_KEYS: &str = "which merges records with equal keys
 
 impl<T: Table> Mapping<T> {
     /// Returns whether a key column is filled from the record key by the option `key_from`.
-    pub(super) fn takes_key_by_default(&self, column: usize) -> bool {
+    pub(crate) fn takes_key_by_default(&self, column: usize) -> bool {
         matches!(self.sources[column], Some(ColumnSource::KeyColumn { .. }))
     }
 
@@ -36,7 +36,7 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Returns the options that fill these key columns from the value instead of the record key.
-    pub(super) fn options_for_key_in_value(&self, columns: &[usize]) -> String {
+    pub(crate) fn options_for_key_in_value(&self, columns: &[usize]) -> String {
         let section = &self.section;
         let is_in_row = (section.rows.is_some() || section.is_debezium) && !self.replaces();
         let root = if is_in_row { "row" } else { "value" };
@@ -66,7 +66,7 @@ impl<T: Table> Mapping<T> {
 
     /// Returns both remedies for a key column that comes from the record key, while the value has a field for
     /// it. `key_path` is the field path that the column needs, unless it already has one.
-    pub(super) fn choice_of_key(&self, column: usize, field: &str, key_path: Option<&str>) -> String {
+    pub(crate) fn choice_of_key(&self, column: usize, field: &str, key_path: Option<&str>) -> String {
         let name = toml_key(&self.table.columns()[column].name);
         let entry = key_path.map(|path| format!("columns.{name} = {} and ", names::field(path)));
         format!(

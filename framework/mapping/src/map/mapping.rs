@@ -17,7 +17,6 @@ use super::projection::{Coverage, Projection, UnmappedFields, paths};
 use super::source::ColumnSource;
 use super::surroundings::Surroundings;
 use super::time_zone::ZoneCheck;
-use crate::batch::merge::MergeRules;
 use crate::config::exclusions::Exclusions;
 use crate::config::table_config::{TableConfig, TombstoneAction, UnknownFields};
 use crate::config::{FieldPath, TableMappingSection, WriteMode};
@@ -27,6 +26,7 @@ use crate::decode::error::RecordError;
 use crate::dialect::SqlDialect;
 use crate::dialect::capability::{self, OptionalFeature};
 use crate::dialect::mode::Mode;
+use crate::map::merge::MergeRules;
 use crate::table::column::{AcceptedValueKind, Column, Table};
 use crate::value::{ColumnReadOptions, ConversionError, Zone};
 
@@ -81,17 +81,17 @@ pub struct Mapping<T> {
     /// The columns that get NULL for a certain placeholder, each with whether `""` is one.
     pub(crate) placeholder_columns: Vec<(usize, bool)>,
     /// The columns whose guessed types must not change a value.
-    pub(super) guessed_columns: Vec<usize>,
+    pub(crate) guessed_columns: Vec<usize>,
     /// The 64-bit float columns that must not change a whole number.
-    pub(super) doubles: Vec<usize>,
+    pub(crate) doubles: Vec<usize>,
     /// The key and version columns that could store a value less exactly than the record has it.
-    pub(super) exact_columns: Vec<usize>,
+    pub(crate) exact_columns: Vec<usize>,
     /// The sets of columns that identify a row and include one of `exact_columns` that holds times.
     pub(crate) keys_with_times: Vec<Vec<usize>>,
     /// The columns that have the option `labels`.
-    pub(super) labelled_columns: Vec<usize>,
+    pub(crate) labelled_columns: Vec<usize>,
     /// The parameters without a type that receive CSV values, and whose SQL computes with them.
-    pub(super) untyped_operands: Vec<usize>,
+    pub(crate) untyped_operands: Vec<usize>,
     /// The columns and parameters in which a row can get a shifted time, because the session has no zone.
     pub(crate) zone_checks: Vec<(usize, ZoneCheck)>,
     /// Present if deletes from a MySQL source are bad. It remembers whether the first event came from one.
@@ -131,7 +131,7 @@ pub struct Mapping<T> {
     /// This is present if DDL can be generated for the table.
     pub(crate) table_factory: Option<crate::declared::TableFactory<T>>,
     /// Present if columns have SQL expressions. `table` then ends with their parameter columns.
-    pub(crate) binding: Option<crate::expression::ExpressionBinding<T>>,
+    pub(crate) binding: Option<crate::map::expression::ExpressionBinding<T>>,
 }
 
 /// What happens to a field that has no column.

@@ -81,7 +81,7 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Returns the name of a column's or a parameter's entry in `columns`, for use in a message.
-    pub(super) fn entry_name(&self, column: usize) -> String {
+    pub(crate) fn entry_name(&self, column: usize) -> String {
         let name = &self.table.columns()[column].name;
         match self.section.columns.get(name).and_then(|entry| entry.value.field.as_ref()) {
             // A value of a target without tables is named after its own option.
@@ -91,7 +91,7 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Returns the option `optional` in the entry of a column or a parameter.
-    pub(super) fn own_optional(&self, column: usize) -> Option<bool> {
+    pub(crate) fn own_optional(&self, column: usize) -> Option<bool> {
         let name = &self.table.columns()[column].name;
         // The entry of a computed column is only in the section that the user wrote.
         let mut computed =

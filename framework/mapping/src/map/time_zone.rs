@@ -168,7 +168,7 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Says why a time would be shifted, and what decides. The message names the column before this.
-    pub(super) fn describe_shift(&self, check: ZoneCheck) -> String {
+    pub(crate) fn describe_shift(&self, check: ZoneCheck) -> String {
         match check {
             ZoneCheck::Default => {
                 self.describe_clock("a row without a value for it gets its default, which is")

@@ -11,8 +11,8 @@ use crate::decode::json;
 use crate::dialect::capability::Class;
 use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
-use crate::route::records::RecordReader;
 use crate::route::step::{RowAction, StepKind};
+use crate::row::records::RecordReader;
 use crate::table::column::{AcceptedValueKind, Table};
 use crate::value::{self, ColumnReadOptions, Value, ValueInterpretation, iso};
 

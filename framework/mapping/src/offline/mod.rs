@@ -15,7 +15,6 @@ use oncesink_engine::{Account, Batch, Record, SinkError};
 
 pub use self::decoded::DecodedRecord;
 pub use self::effects::RowEffect;
-pub(crate) use self::propose::toml_key;
 pub use self::propose::{ProposalRequest, TableProposal, toml_string};
 use crate::batch::encode::{EncodedBatch, TopicMappings};
 use crate::config::template::TableName;
@@ -24,13 +23,14 @@ pub use crate::ddl::advice::without_advice;
 #[doc(hidden)]
 pub use crate::ddl::generated_key::{generated_key, with_primary_key};
 pub use crate::ddl::limits::FEWER_COLUMNS;
-pub use crate::ddl::needed::{DdlPlan, ExistingPrimaryKey, read_ddl_plan};
+pub use crate::ddl::needed::{DdlPlan, ExistingPrimaryKey};
 pub use crate::ddl::survey::FieldSurvey;
 pub use crate::declared::parse::tables;
 pub use crate::declared::{DeclaredColumn, DeclaredTable, DeclaredType, TableFactory};
 use crate::dialect::SqlDialect;
-use crate::expression::ParsedExpression;
+use crate::map::expression::ParsedExpression;
 use crate::route::topic::TableRoute;
+pub use crate::sink::ddl_plan::read_ddl_plan;
 use crate::statement::Statement;
 use crate::table::column::Table;
 
@@ -222,6 +222,7 @@ impl<T: Table> TableFactory<T> {
         };
         let expressions = ParsedExpression::all(&section, &*table, self.dialect)?;
         self.with_expressions(section, table, expressions.into_iter().map(with_parameters).collect())
+            .map(TableRoute::from)
     }
 }
 

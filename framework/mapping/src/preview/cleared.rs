@@ -8,12 +8,12 @@ use oncesink_engine::{Diagnostic, Record};
 
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
-use crate::map::row::RowBuilder;
-use crate::map::row::nulls::NullCause;
 use crate::map::source::ColumnSource;
-use crate::route::records::RecordReader;
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
+use crate::row::RowBuilder;
+use crate::row::nulls::NullCause;
+use crate::row::records::RecordReader;
 use crate::table::column::Table;
 
 /// Returns whether the mappings of a topic can erase a stored value in this way.

@@ -11,8 +11,8 @@ use super::zones;
 use crate::batch::merged_keys::MergedKeys;
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
-use crate::route::records::RecordReader;
 use crate::route::topic::TopicRoutes;
+use crate::row::records::RecordReader;
 use crate::table::column::Table;
 
 /// Returns whether the first records of a mapping should be sampled when its sink starts.

@@ -7,9 +7,9 @@ use oncesink_engine::{Diagnostic, Record};
 
 use crate::decode::arena::RecordArena;
 use crate::dialect::mode::Mode;
-use crate::route::records::RecordReader;
 use crate::route::step::RowAction;
 use crate::route::topic::TopicRoutes;
+use crate::row::records::RecordReader;
 use crate::table::column::Table;
 
 /// Returns a warning for each table mapping in which all sampled upserts omit a required column.

@@ -11,12 +11,12 @@ use crate::convert::ColumnConverter;
 use crate::decode::arena::RecordArena;
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
-use crate::map::row::RowBuilder;
 use crate::map::source::ColumnSource;
-use crate::route::records::RecordReader;
 use crate::route::router::RecordRouter;
 use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
+use crate::row::RowBuilder;
+use crate::row::records::RecordReader;
 use crate::table::column::Table;
 use crate::value::{self, Value, iso};
 

@@ -5,9 +5,9 @@ use oncesink_engine::internal::manual::INSTANTS_AS_LOCAL_TIMES;
 
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
-use crate::map::row::RowBuilder;
 use crate::map::time_zone::is_shifted_instant;
 use crate::route::step::RowStep;
+use crate::row::RowBuilder;
 use crate::table::column::Table;
 use crate::table::object::TableObject;
 

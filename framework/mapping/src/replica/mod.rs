@@ -3,7 +3,6 @@
 
 pub(crate) mod binlog;
 mod hazards;
-pub(crate) mod new_columns;
 mod repeated_snapshot;
 pub(crate) mod source;
 mod target;

@@ -11,8 +11,8 @@ use regex::bytes::Regex;
 
 use crate::batch::encode::TopicMappings;
 use crate::decode::arena::RecordArena;
-use crate::map::snapshot::FLATTENED_MARKS;
 use crate::route::router::RecordRouter;
+use crate::route::snapshot::FLATTENED_MARKS;
 use crate::table::column::Table;
 
 /// Matches the marks of a table's first snapshot event. A string follows a quote in JSON, its length in

@@ -11,7 +11,6 @@ use super::topic::TopicRoutes;
 use crate::decode::document::{Document, JsonNode, RowLocation};
 use crate::decode::json::{self, Members};
 use crate::map::mapping::Mapping;
-use crate::map::row::RowBuilder;
 use crate::map::source::ColumnSource;
 use crate::table::column::Table;
 
@@ -122,9 +121,8 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
 
         // No row can have a key that its columns do not accept. The last test fails if a field only happens
         // to have the name of a column that comes from the record key.
-        let mut builder = RowBuilder::new(self.mapping, self.input.arena);
-        let (old_key, new_key) = (builder.build_key(&delete)?, builder.build_key(self)?);
-        if old_key == new_key || builder.build_key(&delete_of(row))? != new_key {
+        let (old_key, new_key) = (delete.converted_key()?, self.converted_key()?);
+        if old_key == new_key || delete_of(row).converted_key()? != new_key {
             return None;
         }
 

@@ -8,8 +8,7 @@ use std::cell::OnceCell;
 
 use oncesink_engine::{BadRecord, Reason};
 
-use super::step::{RoutedValue, RowStep};
-use crate::map::row::RowBuilder;
+use super::step::RowStep;
 use crate::table::column::Table;
 
 /// The first doubt about the current record.
@@ -30,19 +29,6 @@ impl Doubt {
 }
 
 impl<T: Table> RowStep<'_, '_, T> {
-    /// Returns the error or the doubt that the row of this step would have, without noting it.
-    #[cold]
-    pub(super) fn try_row(&self) -> Result<(), Box<BadRecord>> {
-        let mut doubt = Doubt::default();
-        let input = RoutedValue { doubt: &doubt, ..*self.input };
-        let step = RowStep { input: &input, ..*self };
-
-        let mut row = RowBuilder::new(self.mapping, input.arena);
-        row.build(&step)?;
-        (0..row.cells.len()).try_for_each(|column| row.encoded(&step, column).map(drop))?;
-        doubt.take().map_or(Ok(()), Err)
-    }
-
     /// Notes a doubt about the record. `why` names the cause and the option that decides.
     #[cold]
     pub(super) fn doubt(&self, reason: Reason, why: &str) {

@@ -39,6 +39,12 @@ pub(crate) enum TableRoute<T> {
     Skip(RecordFilter),
 }
 
+impl<T> From<Mapping<T>> for TableRoute<T> {
+    fn from(mapping: Mapping<T>) -> Self {
+        Self::Write(Box::new(mapping))
+    }
+}
+
 impl<T> TableRoute<T> {
     /// Returns the mapping, unless it skips records.
     #[inline]

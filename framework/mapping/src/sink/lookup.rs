@@ -13,8 +13,8 @@
 
 use super::changes::TableChanges;
 use super::steps::Operation;
-use crate::batch::rows::RowGroup;
 use crate::dialect::mode::Mode;
+use crate::row::groups::RowGroup;
 use crate::table::column::{AcceptedValueKind, Table};
 use crate::table::insert_triggers::InsertTriggers;
 

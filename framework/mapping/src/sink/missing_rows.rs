@@ -7,8 +7,8 @@ use oncesink_engine::{BadRecord, Batch, Reason, Record};
 use crate::batch::encode::TopicMappings;
 use crate::decode::arena::RecordArena;
 use crate::dialect::mode::Mode;
-use crate::route::records::RecordReader;
 use crate::route::step::RowAction;
+use crate::row::records::RecordReader;
 use crate::table::column::Table;
 
 const PLACEHOLDER: &str = ", and the event cannot create it, because it has Debezium's placeholder for an unchanged large value. \

@@ -8,7 +8,7 @@ use oncesink_engine::{Class, Failure, SinkError, Statements};
 use super::{Database, TableSink};
 use crate::batch::encode::TopicMappings;
 use crate::config::{TableMappingSection, TableSinkConfig, WriteMode};
-use crate::expression::ParsedExpression;
+use crate::map::expression::ParsedExpression;
 use crate::route::topic::TableRoute;
 use crate::statement::Statement;
 
@@ -85,7 +85,10 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                 }
 
                 sections.push(
-                    D::TABLE_FACTORY.with_expressions(section, table, expressions.into()).map_err(wrong)?,
+                    D::TABLE_FACTORY
+                        .with_expressions(section, table, expressions.into())
+                        .map_err(wrong)?
+                        .into(),
                 );
             }
         }

@@ -29,9 +29,9 @@ use std::borrow::Cow;
 use super::changes::{BatchChanges, TableChanges};
 use super::lookup::{operation_per_group, plain_write_operation};
 use crate::batch::changes::{RecordPosition, RowSet, SequencedRow};
-use crate::batch::encode::append_key;
 use crate::batch::order::{ChangeSequence, WriteOrder};
-use crate::batch::rows::RowGroup;
+use crate::row::append_key;
+use crate::row::groups::RowGroup;
 use crate::table::column::Table;
 
 /// What a step does with its rows. The variants are listed in the order in which they run, unless the order

@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use oncesink_engine::internal::tables::TargetTable;
 
-use crate::batch::encode::{TopicMappings, append_key};
+use crate::batch::encode::TopicMappings;
 use crate::config::template::TableName;
 use crate::dialect::mode::Mode;
 use crate::map::collected::CollectingColumn;
 use crate::map::mapping::{Mapping, TombstonePolicy, check_key_column};
 use crate::map::source::ColumnSource;
+use crate::row::append_key;
 use crate::table::column::Table;
 use crate::verify::access::mapping_access;
 use crate::verify::row_change::EncodedRow;

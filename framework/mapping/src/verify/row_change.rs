@@ -11,13 +11,13 @@ use serde_json::value::RawValue;
 use super::destination::DestinationTable;
 use crate::batch::encode::TopicMappings;
 use crate::batch::fold::MissingRowAction;
-use crate::batch::merge::RowVersion;
 use crate::batch::stages::missing_row_action;
 use crate::decode::arena::RecordArena;
 use crate::dialect::mode::Mode;
-use crate::map::row::RowBuilder;
+use crate::map::merge::RowVersion;
 use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep};
+use crate::row::RowBuilder;
 use crate::table::column::Table;
 use crate::value::{self, Value};
 

@@ -3,10 +3,10 @@
 use super::row_change::{EncodedCell, EncodedRow};
 use crate::batch::changes::{Changes, RowSet, SequencedRow};
 use crate::batch::order::ChangeSequence;
-use crate::batch::rows::RowGroups;
 use crate::config::template::TableName;
 use crate::declared::{DeclaredColumn, DeclaredTable, TableFactory};
 use crate::dialect::types::ColumnType;
+use crate::row::groups::RowGroups;
 use crate::table::column::Table;
 
 /// The text column that a scratch table has after those of its real table.

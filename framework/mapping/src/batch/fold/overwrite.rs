@@ -9,7 +9,7 @@ use oncesink_engine::Counts;
 
 use super::{FoldInput, FoldOutcome, MissingRowAction, NetChange, PendingWrite, collapse};
 use crate::batch::order::{OrderRules, WriteOrder};
-use crate::batch::rows::{RowGroups, RowPosition};
+use crate::row::groups::{RowGroups, RowPosition};
 use crate::table::column::Table;
 
 /// What the versions of two writes say about the later write.

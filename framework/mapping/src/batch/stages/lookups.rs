@@ -5,8 +5,8 @@
 
 use super::{PendingStep, StageBuilder};
 use crate::batch::changes::{Changes, DELETES_GROUP, RowSet};
-use crate::batch::rows::{RowGroups, RowPosition};
 use crate::route::step::RecordResult;
+use crate::row::groups::{RowGroups, RowPosition};
 use crate::table::column::Table;
 
 impl<'m, T: Table> StageBuilder<'m, T> {

@@ -11,10 +11,10 @@ use crate::batch::by_key::BytesMap;
 use crate::batch::changes::{Changes, RecordPosition, RowSet, SequencedRow};
 use crate::batch::fold::KeyFolder;
 use crate::batch::order::{ChangeSequence, OrderRules, WriteOrder};
-use crate::batch::rows::{RowGroups, RowPosition};
 use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::route::step::{RowAction, RowStep};
+use crate::row::groups::{RowGroups, RowPosition};
 use crate::table::column::Table;
 
 /// The approximate number of bytes of encoded row per byte of Avro or Protobuf.

@@ -19,7 +19,7 @@ use oncesink_engine::Record;
 use oncesink_engine::internal::manual::OTHER_CHANGE_EVENTS;
 
 use self::names::NameAllocator;
-pub(crate) use self::names::toml_key;
+use self::names::toml_key;
 pub use self::names::toml_string;
 use self::sample::{RecordSample, SampledField, fields};
 use self::strings::StringContent;

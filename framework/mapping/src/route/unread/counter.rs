@@ -18,10 +18,18 @@ use crate::decode::document::Document;
 use crate::decode::json;
 use crate::decode::object::FieldList;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
-use crate::map::projection::{Coverage, UnmappedFieldPart};
-use crate::map::row::RowBuilder;
+use crate::map::projection::{Coverage, UnmappedFieldPart, UnmappedFields};
 use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
+
+/// The fields of a built row that have no column.
+#[derive(Clone, Copy)]
+pub(crate) struct UnknownRowFields<'r, 'b> {
+    /// What the column of `unknown_fields` stores, if there is one.
+    pub(crate) collected: &'r UnmappedFields<'b>,
+    /// See [`RowFields::ignorable`](crate::map::row_fields::RowFields::ignorable).
+    pub(crate) ignorable: Option<(&'r Rc<FieldList<'b>>, &'r [usize])>,
+}
 
 /// Counts the fields in the records of one topic.
 #[derive(Default)]
@@ -59,14 +67,16 @@ struct IgnoredTopLevel<'b> {
 impl<'b> UnknownFieldCounter<'b> {
     /// Counts the fields of a step whose row has been built.
     #[inline]
-    pub(crate) fn count<T: Table>(
+    pub(crate) fn count<'r, T: Table>(
         &mut self,
         step: &RowStep<'_, 'b, T>,
-        row: &RowBuilder<'b>,
+        row: impl FnOnce() -> UnknownRowFields<'r, 'b>,
         counts: &mut UnknownFieldCounts,
-    ) {
+    ) where
+        'b: 'r,
+    {
         if step.mapping.unknown != UnknownFieldPolicy::Error && step.action == RowAction::Write {
-            self.count_written(step, row, counts);
+            self.count_written(step, row(), counts);
         }
     }
 
@@ -74,19 +84,19 @@ impl<'b> UnknownFieldCounter<'b> {
     fn count_written<T: Table>(
         &mut self,
         step: &RowStep<'_, 'b, T>,
-        row: &RowBuilder<'b>,
+        row: UnknownRowFields<'_, 'b>,
         counts: &mut UnknownFieldCounts,
     ) {
         let Some(value) = step.input.value else { return };
 
         if step.mapping.unknown != UnknownFieldPolicy::Ignore {
-            if !row.collected().is_empty() {
-                self.walk(step, value, true, counts).count_collected(None, row.collected());
+            if !row.collected.is_empty() {
+                self.walk(step, value, true, counts).count_collected(None, row.collected);
             }
             return;
         }
 
-        if let Some((list, ignorable)) = row.ignorable(step) {
+        if let Some((list, ignorable)) = row.ignorable {
             self.walk(step, value, true, counts).count_ignored(list, ignorable.iter().copied());
         }
         if !step.mapping.is_parent()

@@ -37,7 +37,7 @@ pub struct MergeRules {
     #[doc(hidden)]
     pub accepted_indexes: Vec<String>,
     /// The columns that are computed by SQL expressions.
-    pub(crate) expressions: Vec<crate::expression::ColumnExpression>,
+    pub(crate) expressions: Vec<crate::map::expression::ColumnExpression>,
 }
 
 impl MergeRules {

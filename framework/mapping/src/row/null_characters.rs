@@ -2,9 +2,9 @@
 //!
 //! Invariant: a key is never changed, because two different keys could become equal.
 
-use super::mapping::Mapping;
-use super::row::RowBuilder;
+use super::RowBuilder;
 use crate::dialect::capability::Class;
+use crate::map::mapping::Mapping;
 use crate::table::column::Table;
 use crate::value::Value;
 

@@ -3,12 +3,12 @@
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::RowBuilder;
-use crate::batch::encode::append_key;
-use crate::batch::rows::{RowGroups, RowPosition};
 use crate::convert::no_non_finite;
 use crate::dialect::capability;
 use crate::map::mapping::Mapping;
 use crate::route::step::{RecordResult, RowStep};
+use crate::row::append_key;
+use crate::row::groups::{RowGroups, RowPosition};
 use crate::table::column::{AcceptedValueKind, Table};
 use crate::value::Value;
 

@@ -4,7 +4,6 @@
 
 use super::RowBuilder;
 use crate::decode::json;
-use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
@@ -15,15 +14,6 @@ const TYPES: &str = "mysqlType";
 
 const MOVED: &str = "an entry of labels has another position in the mysqlType of this event, so the event \
     would get a wrong label. Set labels to the order that the event declares";
-
-impl<T: Table> Mapping<T> {
-    /// Sets `labelled_columns`. The converters must have their options.
-    pub(in crate::map) fn choose_labelled_columns(&mut self) {
-        let columns = 0..self.converters.len();
-        self.labelled_columns =
-            columns.filter(|column| !self.converters[*column].labels.is_empty()).collect();
-    }
-}
 
 impl<T: Table> RowStep<'_, '_, T> {
     /// Returns the MySQL type that an event from Canal gives for the field of a column, in lower case.

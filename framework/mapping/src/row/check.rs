@@ -7,7 +7,6 @@ use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::{RowBuilder, updates_by_key};
-use crate::batch::encode::append_key;
 use crate::dialect::mode::Mode;
 use crate::map::key_advice::MERGES_EQUAL_KEYS;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
@@ -15,6 +14,7 @@ use crate::map::messages;
 use crate::map::projection::UnmappedFieldPart;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RecordResult, RowAction, RowStep};
+use crate::row::append_key;
 use crate::table::column::Table;
 use crate::value::Value;
 

@@ -8,7 +8,6 @@ use super::{ColumnExpression, ParsedExpression};
 use crate::config::{TableMappingSection, UNSUPPORTED_EXPRESSION};
 use crate::declared::{DeclaredTable, TableFactory};
 use crate::map::mapping::Mapping;
-use crate::route::topic::TableRoute;
 use crate::table::column::{AcceptedValueKind, Column, Table};
 
 /// What a mapping with expressions was compiled from.
@@ -23,13 +22,20 @@ pub(crate) struct ExpressionBinding<T> {
 }
 
 impl<T: Table> TableFactory<T> {
+    /// Compiles a table mapping for an existing table.
+    pub(crate) fn map_table(self, section: TableMappingSection, table: Arc<T>) -> Result<Mapping<T>, String> {
+        let mut mapping = Mapping::of(section, table)?;
+        mapping.table_factory = Some(self);
+        Ok(mapping)
+    }
+
     /// Like [`TableFactory::map_table`], for a table mapping that may have expressions.
     pub(crate) fn with_expressions(
         self,
         written: TableMappingSection,
         table: Arc<T>,
         expressions: Arc<[(ParsedExpression, T)]>,
-    ) -> Result<TableRoute<T>, String> {
+    ) -> Result<Mapping<T>, String> {
         if expressions.is_empty() {
             return self.map_table(written, table);
         }
@@ -79,7 +85,7 @@ impl<T: Table> TableFactory<T> {
         mapping.binding = Some(ExpressionBinding { table, section: written, expressions });
         mapping.choose_nullable_cells();
         mapping.choose_zone_checks();
-        Ok(TableRoute::Write(Box::new(mapping)))
+        Ok(mapping)
     }
 
     /// Compiles a mapping again, for another description of its table and with other options.
@@ -88,7 +94,7 @@ impl<T: Table> TableFactory<T> {
         mapping: &Mapping<T>,
         section: TableMappingSection,
         table: Arc<T>,
-    ) -> Result<TableRoute<T>, String> {
+    ) -> Result<Mapping<T>, String> {
         match &mapping.binding {
             Some(binding) => self.with_expressions(section, table, Arc::clone(&binding.expressions)),
             None => self.map_table(section, table),

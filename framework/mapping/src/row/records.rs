@@ -2,11 +2,11 @@
 
 use oncesink_engine::{BadRecord, Reason, Record};
 
-use super::router::RecordRouter;
-use super::step::{RecordResult, RowAction, RowStep};
-use super::topic::TopicRoutes;
 use crate::decode::arena::RecordArena;
-use crate::map::row::RowBuilder;
+use crate::route::router::RecordRouter;
+use crate::route::step::{RecordResult, RowAction, RowStep};
+use crate::route::topic::TopicRoutes;
+use crate::row::RowBuilder;
 use crate::table::column::Table;
 use crate::value::Value;
 

@@ -20,35 +20,36 @@ mod complete;
 mod csv;
 mod encode;
 mod find;
+pub(crate) mod groups;
 mod guesses;
 mod labels;
 mod narrowing;
+mod null_characters;
 pub(crate) mod nulls;
 mod numbers;
 mod old_key;
 mod omitted;
 mod read;
+pub(crate) mod records;
 mod shifted_times;
 mod soft_delete;
 mod version;
 
-use std::rc::Rc;
-
 use oncesink_engine::{BadRecord, Reason};
 
 use self::nulls::NullCause;
-use super::mapping::Mapping;
-use super::projection::UnmappedFields;
-use super::row_fields::{PartlyReadField, RowFields};
-use super::source::ColumnSource;
-use crate::batch::encode::append_key;
-use crate::batch::merge::RowVersion;
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
 use crate::decode::arena::RecordArena;
 use crate::decode::error::RecordError;
-use crate::decode::object::{FieldList, FieldValue, ObjectReader};
+use crate::decode::object::{FieldValue, ObjectReader};
 use crate::decode::schema::Schema;
+use crate::map::mapping::Mapping;
+use crate::map::merge::RowVersion;
+use crate::map::projection::UnmappedFields;
+use crate::map::row_fields::{PartlyReadField, RowFields};
+use crate::map::source::ColumnSource;
 use crate::route::step::{RecordResult, RowAction, RowStep, StepKind};
+use crate::route::unread::counter::UnknownRowFields;
 use crate::table::column::{AcceptedValueKind, Table};
 use crate::value::Value;
 
@@ -118,6 +119,18 @@ pub(crate) struct RowBuilder<'b> {
     // The result of `note_narrowed_cells`.
     /// Whether a time in a key has digits after the sixth.
     pub(crate) has_nanoseconds: bool,
+}
+
+/// Appends one column to a key, in a form in which two keys are equal exactly when the database considers
+/// them equal.
+pub(crate) fn append_key<T: Table>(table: &T, column: usize, encoded: &[u8], key: &mut Vec<u8>) {
+    let start = key.len();
+    key.extend_from_slice(&[0; 4]);
+    table.key_form(column, encoded, key);
+    let length = (key.len() - start - 4) as u32;
+    if let Some(slot) = key.get_mut(start..start + 4) {
+        slot.copy_from_slice(&length.to_be_bytes());
+    }
 }
 
 impl<'b> RowBuilder<'b> {
@@ -298,19 +311,11 @@ impl<'b> RowBuilder<'b> {
         &self.fields.partly_read
     }
 
-    /// Returns the fields of a written row that the column of `unknown_fields` stores, if there is one.
+    /// Returns the fields of a written row that have no column.
     #[inline]
-    pub(crate) fn collected(&self) -> &UnmappedFields<'b> {
-        &self.fields.unmapped
-    }
-
-    /// See [`RowFields::ignorable`].
-    #[inline]
-    pub(crate) fn ignorable<T: Table>(
-        &self,
-        step: &RowStep<'_, 'b, T>,
-    ) -> Option<(&Rc<FieldList<'b>>, &[usize])> {
-        self.fields.ignorable().filter(|_| !read::is_stored_whole(step))
+    pub(crate) fn unknown_fields<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> UnknownRowFields<'_, 'b> {
+        let ignorable = self.fields.ignorable().filter(|_| !read::is_stored_whole(step));
+        UnknownRowFields { collected: &self.fields.unmapped, ignorable }
     }
 
     /// Returns whether the current row has a cell for a column.

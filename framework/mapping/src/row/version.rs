@@ -6,9 +6,9 @@
 use oncesink_engine::Reason;
 
 use super::RowBuilder;
-use crate::batch::merge::RowVersion;
-use crate::map::snapshot::SnapshotVersion;
+use crate::map::merge::RowVersion;
 use crate::map::source::ColumnSource;
+use crate::route::snapshot::SnapshotVersion;
 use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::table::column::Table;
 

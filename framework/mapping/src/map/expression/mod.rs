@@ -17,8 +17,8 @@ use std::ops::Range;
 pub(crate) use bind::ExpressionBinding;
 pub(crate) use parse::ParsedExpression;
 
-use crate::batch::merge::MergeRules;
 use crate::dialect::tokens::is_name_char;
+use crate::map::merge::MergeRules;
 
 /// The SQL expression of one column, ready to be placed in a statement.
 #[doc(hidden)]

@@ -2,8 +2,6 @@
 
 use super::RowBuilder;
 use crate::decode::json;
-use crate::dialect::capability::Class;
-use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
 use crate::table::column::Table;
@@ -11,34 +9,6 @@ use crate::value::{self, Decimal, Value};
 
 /// A 64-bit float holds every integer up to this one.
 const EXACT_MAX: u64 = 1 << f64::MANTISSA_DIGITS;
-
-impl<T: Table> Mapping<T> {
-    /// Sets `doubles` and `untyped_operands`. The converters must have their options.
-    pub(in crate::map) fn choose_checked_numbers(&mut self) {
-        let section = &self.section;
-        let is_csv = section.text.as_ref().is_some_and(|text| text.csv().is_some());
-        let statement = section.sql.as_ref().zip(self.table.dialect());
-        let operands = statement.map(|(sql, dialect)| dialect.operands(&sql.value)).unwrap_or_default();
-
-        for (index, (column, converter)) in self.table.columns().iter().zip(&self.converters).enumerate() {
-            let is_double = converter.class == Class::Float && !converter.detail.is_single;
-            let may_round = converter.rounds || section.convert_like.is_some() || section.is_table_config;
-            if is_double && !may_round && self.sources[index].is_some() {
-                self.doubles.push(index);
-            }
-
-            let is_operand = operands.contains(&column.name.as_str())
-                || section.columns.get(&column.name).is_some_and(|entry| entry.value.is_operand);
-            let has_type = converter.class != Class::Untyped
-                || converter.conversion.is_some()
-                || converter.form.reading.is_some()
-                || converter.time_format.is_some();
-            if is_csv && is_operand && !has_type {
-                self.untyped_operands.push(index);
-            }
-        }
-    }
-}
 
 impl<'b> RowBuilder<'b> {
     #[inline]

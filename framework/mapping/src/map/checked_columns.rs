@@ -1,0 +1,181 @@
+//! Chooses the columns whose values the row builder must check, so that the others cost nothing.
+
+use super::mapping::{Mapping, column_of};
+use crate::convert::guesses::GuessLoss;
+use crate::convert::narrowing::Narrowing;
+use crate::dialect::capability::Class;
+use crate::dialect::mode::Mode;
+use crate::dialect::types::{ColumnType, KEY_LENGTH};
+use crate::table::column::Table;
+
+impl<T: Table> Mapping<T> {
+    /// Sets `exact_columns` and `keys_with_times`. The converters and the merge rules must be complete.
+    pub(super) fn choose_exact_columns(&mut self) {
+        // Totals merge keys on purpose, an imported sink must write what its predecessor wrote, and a
+        // `TableConfig` has no option that accepts the loss.
+        let section = &self.section;
+        if !self.merge.sums.is_empty() || section.convert_like.is_some() || section.is_table_config {
+            return;
+        }
+
+        let mut keys = vec![self.key.clone()];
+        if self.mode == Mode::InsertIgnore {
+            let column = |name: &String| column_of(&*self.table, "key", name).ok();
+            keys.extend(
+                self.table.unique_indexes().iter().map(|names| names.iter().filter_map(column).collect()),
+            );
+        }
+        keys.iter_mut().for_each(|key| key.sort_unstable());
+        keys.sort_unstable();
+        keys.dedup();
+
+        // The seventh digit of a version does not matter, so most version columns need no check.
+        let version = self.merge.version.filter(|column| {
+            let converter = &self.converters[*column];
+            converter.detail.digits < 6 || converter.has_repeated_times()
+        });
+        let is_compared =
+            |column: &usize| version == Some(*column) || keys.iter().any(|key| key.contains(column));
+        let exact = Vec::from_iter(
+            (0..self.converters.len()).filter(is_compared).filter(|nth| self.can_narrow(*nth)),
+        );
+
+        keys.retain(|key| {
+            key.iter().any(|column| exact.contains(column) && self.converters[*column].has_seconds())
+        });
+        (self.exact_columns, self.keys_with_times) = (exact, keys);
+    }
+
+    /// Returns whether a column can narrow a value, although no option allows that.
+    fn can_narrow(&self, column: usize) -> bool {
+        let converter = &self.converters[column];
+        if self.sources[column].is_none() || converter.takes_any || converter.imitates_connect() {
+            return false;
+        }
+        if converter.class == Class::Float {
+            return !converter.rounds && converter.detail.element.is_none();
+        }
+
+        // Another connector need not report the precision of its columns.
+        let has_precision = self.table.dialect().is_some() || converter.detail.digits > 0;
+        let entry = self.section.columns.get(&self.table.columns()[column].name);
+        converter.has_seconds() && has_precision && entry.is_none_or(|entry| entry.value.round != Some(true))
+    }
+
+    /// Returns the cause and the remedies for a value that a column would narrow.
+    #[cold]
+    pub(crate) fn describe_narrowing(&self, column: usize, narrowing: Narrowing) -> String {
+        let (loss, remedy) = match narrowing {
+            Narrowing::Fraction => {
+                ("drop digits of this time's fraction of a second", "Give it a precision of up to 6")
+            }
+            Narrowing::Nanoseconds => (
+                "drop the digits after the sixth, in which alone this time differs from that of another record",
+                "Use an integer or text column",
+            ),
+            Narrowing::RepeatedTime => (
+                "store a local time that also stands for an earlier instant, because the clocks were set back",
+                "Use a column with a time zone",
+            ),
+            Narrowing::WholeNumber => ("change this whole number", "Use an integer or decimal column"),
+        };
+        let (harm, cost) = match self.merge.version == Some(column) {
+            true => ("an older record could win", ""),
+            false => {
+                ("different keys could share a row", ", after which the stored keys may no longer match")
+            }
+        };
+        format!(
+            "the column would {loss}, so {harm}. {remedy}{cost}. To accept the loss, set round = true in {}",
+            self.entry_name(column)
+        )
+    }
+
+    /// Sets `doubles` and `untyped_operands`. The converters must have their options.
+    pub(super) fn choose_checked_numbers(&mut self) {
+        let section = &self.section;
+        let is_csv = section.text.as_ref().is_some_and(|text| text.csv().is_some());
+        let statement = section.sql.as_ref().zip(self.table.dialect());
+        let operands = statement.map(|(sql, dialect)| dialect.operands(&sql.value)).unwrap_or_default();
+
+        for (index, (column, converter)) in self.table.columns().iter().zip(&self.converters).enumerate() {
+            let is_double = converter.class == Class::Float && !converter.detail.is_single;
+            let may_round = converter.rounds || section.convert_like.is_some() || section.is_table_config;
+            if is_double && !may_round && self.sources[index].is_some() {
+                self.doubles.push(index);
+            }
+
+            let is_operand = operands.contains(&column.name.as_str())
+                || section.columns.get(&column.name).is_some_and(|entry| entry.value.is_operand);
+            let has_type = converter.class != Class::Untyped
+                || converter.conversion.is_some()
+                || converter.form.reading.is_some()
+                || converter.time_format.is_some();
+            if is_csv && is_operand && !has_type {
+                self.untyped_operands.push(index);
+            }
+        }
+    }
+
+    /// Sets `guessed_columns`. The converters must have their options.
+    pub(super) fn choose_guessed_columns(&mut self) {
+        self.guessed_columns = (0..self.converters.len()).filter(|column| self.is_guessed(*column)).collect();
+    }
+
+    /// Returns whether a column is marked as guessed, still has that kind of type, and has no option that
+    /// confirms it.
+    fn is_guessed(&self, column: usize) -> bool {
+        let (section, converter) = (&self.section, &self.converters[column]);
+        let name = &self.table.columns()[column].name;
+
+        let is_marked = if converter.class == Class::WallTime {
+            section.guessed_local_times.contains(name) && section.config.zone.is_none()
+        } else {
+            converter.is_number() && section.guessed_numbers.contains(name)
+        };
+        let has_as = converter.conversion.is_some() || converter.form.reading.is_some();
+        let has_round = converter.rounds
+            || section.columns.get(name).is_some_and(|entry| entry.value.round == Some(true));
+
+        is_marked && !has_as && !has_round
+    }
+
+    /// Returns the cause and the remedies for a value that contradicts a guess.
+    #[cold]
+    pub(crate) fn describe_guess_loss(&self, column: usize, loss: GuessLoss) -> String {
+        let text_type = match self.table.dialect() {
+            Some(dialect) if self.key.contains(&column) => ColumnType::Text.name_in_key(dialect, KEY_LENGTH),
+            Some(dialect) => ColumnType::Text.name(dialect),
+            None => "text".to_owned(),
+        };
+
+        let entry = self.entry_name(column);
+        let (cause, acceptance) = match loss {
+            GuessLoss::Spelling => (
+                "it holds numbers, but this value may be a code, which would lose its leading zero, its plus \
+                 sign or its letter E",
+                format!("If they are numbers, set as = \"number\" in {entry}"),
+            ),
+            GuessLoss::Digits => (
+                "a 64-bit float holds its numbers, but that would change the digits of this one",
+                format!("To store the nearest float, set as = \"number\" and round = true in {entry}"),
+            ),
+            GuessLoss::Offset => (
+                "it holds local times, but this time has an offset",
+                "To convert them to local times, set the option zone to the time zone of the other values"
+                    .to_owned(),
+            ),
+        };
+        format!(
+            "init has guessed that {cause}. To keep such values as they are, give the column the type \
+             {text_type}. {acceptance}"
+        )
+    }
+
+    /// Sets `labelled_columns`. The converters must have their options.
+    pub(super) fn choose_labelled_columns(&mut self) {
+        let columns = 0..self.converters.len();
+        self.labelled_columns =
+            columns.filter(|column| !self.converters[*column].labels.is_empty()).collect();
+    }
+}

@@ -1,0 +1,34 @@
+//! Notes a doubt about a value that a column would change, if `init` has only guessed the column's type.
+
+use super::RowBuilder;
+use crate::map::source::ColumnSource;
+use crate::route::step::RowStep;
+use crate::table::column::Table;
+
+impl<'b> RowBuilder<'b> {
+    #[inline]
+    pub(super) fn note_contradicted_guesses<T: Table>(&self, step: &RowStep<'_, 'b, T>) {
+        let mapping = step.mapping;
+        for &column in &mapping.guessed_columns {
+            if let Some(loss) =
+                self.cells[column].and_then(|cell| mapping.converters[column].guess_loss(cell))
+                && !self.has_schema(step, column)
+            {
+                step.doubt_column(column, || mapping.describe_guess_loss(column, loss));
+            }
+        }
+    }
+
+    /// Returns whether a schema declares the value that fills a column.
+    #[cold]
+    fn has_schema<T: Table>(&self, step: &RowStep<'_, 'b, T>, column: usize) -> bool {
+        let mut sources = step.mapping.sources[column].iter().flat_map(ColumnSource::each);
+        let schema = sources.find_map(|source| match source {
+            ColumnSource::Key(path) => Some(step.input.key.as_ref().ok()?.at(path)?.schema),
+            ColumnSource::KeyColumn { .. } => Some(step.input.key.as_ref().ok()?.at(&[])?.schema),
+            ColumnSource::Row => Some(step.row()?.schema),
+            _ => self.field_of(step, source).filter(|field| !field.value.is_null()).map(|field| field.schema),
+        });
+        schema.flatten().is_some()
+    }
+}
