@@ -20,8 +20,8 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
+use oncesink::internal::recorder_builder;
 use oncesink::metrics::LiveMetricsSource;
-use oncesink::prometheus::recorder_builder;
 use tokio::net::TcpListener;
 
 use self::first_zero::{FirstScrapeZero, SCRAPER};

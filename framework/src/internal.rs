@@ -18,3 +18,5 @@ pub use oncesink_sqlite::internal as sqlite;
 pub use crate::handler::outbox::{event_statement, event_values};
 #[cfg(any(feature = "mysql", feature = "postgres", feature = "sqlite"))]
 pub use crate::handler::{consumer::StoreSource, sink::HandlerSink};
+#[cfg(feature = "prometheus")]
+pub use crate::recorder::recorder_builder;

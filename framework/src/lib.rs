@@ -175,6 +175,8 @@ pub mod decode;
 pub mod handler;
 #[cfg(feature = "prometheus")]
 pub mod prometheus;
+#[cfg(feature = "prometheus")]
+mod recorder;
 #[cfg(feature = "testing")]
 pub mod testing;
 

@@ -11,7 +11,9 @@
 
 use std::time::Duration;
 
-use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
+use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
+
+use crate::recorder::recorder_builder;
 
 /// The recorder buffers each observation of a histogram until its next upkeep.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
@@ -52,14 +54,4 @@ impl Exporter {
     pub fn render(&self) -> String {
         self.0.render()
     }
-}
-
-/// Returns a builder that has the bucket bounds of every histogram.
-#[doc(hidden)]
-pub fn recorder_builder() -> Result<PrometheusBuilder, BuildError> {
-    let mut builder = PrometheusBuilder::new();
-    for (name, bounds) in crate::metrics::buckets() {
-        builder = builder.set_buckets_for_metric(Matcher::Full(name.to_owned()), bounds)?;
-    }
-    Ok(builder)
 }

@@ -3,7 +3,7 @@
 pub use crate::catalog::declared::DRY;
 pub use crate::catalog::{column_types, folded_collations};
 pub use crate::sink::Mysql;
-pub use crate::store::register_error_classifier;
+pub use crate::store::classify::register_error_classifier;
 pub use crate::store::replication::requires_primary_key;
 pub use crate::store::storage::{TableDurability, storage_of};
 #[cfg(feature = "testing")]

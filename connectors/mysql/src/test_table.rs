@@ -17,7 +17,6 @@ const FURTHER: [&str; 4] = ["bigint unsigned", "decimal unsigned", "double unsig
 ///
 /// # Errors
 /// Fails like [`Mapping::compile`].
-#[doc(hidden)]
 pub fn of_every_type(section: impl Into<TableMappingSection>, topic: &str) -> Result<Tables, String> {
     let mut mappings = TopicMappings::default();
     let section = section.into();

@@ -28,7 +28,6 @@ const BOUNDED: [(&str, u32, i32); 9] = [
 ///
 /// # Errors
 /// Fails like [`Mapping::compile`].
-#[doc(hidden)]
 pub fn of_every_type(section: impl Into<TableMappingSection>, topic: &str) -> Result<Tables, String> {
     let mut mappings = TopicMappings::default();
     let section = section.into();

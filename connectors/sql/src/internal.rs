@@ -2,8 +2,6 @@
 
 pub use oncesink_mapping::internal::*;
 
-pub use crate::offsets;
-
 pub mod bookkeeping {
     pub use crate::bookkeeping::*;
 }
@@ -18,6 +16,10 @@ pub mod driver {
 
 pub mod hosts {
     pub use crate::hosts::*;
+}
+
+pub mod offsets {
+    pub use crate::offsets::*;
 }
 
 pub mod outbox {

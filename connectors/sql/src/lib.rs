@@ -23,8 +23,4 @@ pub use oncesink_mapping::{
 #[doc(hidden)]
 pub mod internal;
 
-// Documented signatures and the exported macros use these two modules, so they are public.
-#[doc(hidden)]
-pub mod offsets;
-#[doc(hidden)]
-pub use oncesink_mapping::internal::sink;
+mod offsets;

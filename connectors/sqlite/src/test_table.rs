@@ -16,7 +16,6 @@ const BOUNDED: [&str; 5] = ["DECIMAL(12,2)", "VARCHAR(3)", "BLOB(3)", "TIME(3)",
 ///
 /// # Errors
 /// Fails like [`Mapping::compile`].
-#[doc(hidden)]
 pub fn of_every_type(section: impl Into<TableMappingSection>, topic: &str) -> Result<Tables, String> {
     let mut mappings = TopicMappings::default();
     let section = section.into();

@@ -11,7 +11,7 @@ fn imports_point_only_downwards() {
             &["config"],
             &["runtime"],
             &["services"],
-            &["internal", "model_check", "layer_check"],
+            &["public", "internal", "model_check", "layer_check"],
         ],
         &[],
     );

@@ -15,6 +15,8 @@ mod runtime;
 
 mod services;
 
+mod public;
+
 #[cfg(test)]
 mod model_check;
 
@@ -22,7 +24,6 @@ mod model_check;
 mod layer_check;
 
 // The public paths do not name the layers, so an item can move to another layer without breaking anybody.
-pub use clients::{kafka, schemas};
 pub use model::accounting::{Counts, Written};
 pub use model::batch::{Batch, Encoded, Part, RecordIter, Slice, SliceBuilder, SliceEnd};
 pub use model::dead_letter::DeadLetter;
@@ -34,13 +35,12 @@ pub use model::rejection_code::RejectionCode;
 pub use model::settings::{BatchLimits, SinkSettings};
 pub use model::sink::{Isolation, Sink, Statements};
 pub use model::topics::{Pattern, Topics};
-pub use model::{inbox, position, store, tables};
-pub use runtime::metrics;
+pub use public::{
+    command_hints, entries, inbox, kafka, letters, metrics, position, relay, schemas, store, tables,
+};
 pub use runtime::supervisor::{LiveSink, SinkOutcome, SinkTask, StartupCheckReport, check, run};
 pub use runtime::writer::ConfigSource;
 pub use services::operable::OperableStore;
-pub use services::{dead_letters as letters, entries, relay};
-pub use util::command_hints;
 pub use util::manual::ManualSection;
 /// The UUID type that the interface of stores uses.
 pub use uuid::Uuid;

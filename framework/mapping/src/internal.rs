@@ -8,8 +8,8 @@ pub use crate::map::text_version;
 pub use crate::origin::{
     FindRowsByOffset, OffsetKey, ProducedRows, ProducedTableRows, TableWithSourceOffsets,
 };
-pub use crate::sink;
 pub use crate::table::index_advice::Partitioning;
+pub use crate::value::digit::boolean_or_digit;
 pub use crate::verify::access::statement_access;
 pub use crate::verify::destination::DestinationTable;
 pub use crate::verify::row_change::{
@@ -27,6 +27,10 @@ pub mod collected {
 
 pub mod extract {
     pub use crate::extract::*;
+}
+
+pub mod sink {
+    pub use crate::sink::*;
 }
 
 pub mod offline {

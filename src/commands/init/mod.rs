@@ -12,8 +12,9 @@ mod topics;
 
 use std::path::Path;
 
-use oncesink::command_hints::{self, command};
+use oncesink::command_hints::command;
 use oncesink::config::{Config, Environment, SinkSection, SupportedKindsAndProperties};
+use oncesink::internal::command_hints::name_implied_sinks;
 use oncesink::internal::offline::{self, toml_string};
 use serde_json::json;
 
@@ -173,7 +174,7 @@ pub(crate) fn run(
     }
     // In a file of its own, the sink is the only one that a suggested command can mean.
     if path == config_path {
-        command_hints::name_implied_sinks(partition_selector::implied_sinks(&config), true);
+        name_implied_sinks(partition_selector::implied_sinks(&config), true);
     }
     let mut created =
         if init.create { runtime.block_on(creator.create(&config.sinks[0], &scripts))? } else { Vec::new() };

@@ -55,14 +55,12 @@ use crate::value::{self, WireType};
 
 /// Lists the supported column types with the values that they accept, for the test of the documentation. The
 /// names and the order match the documentation.
-#[doc(hidden)]
 pub fn column_types() -> impl Iterator<Item = (&'static str, plan::AcceptedValueKind)> {
     kind::NAMES.into_iter()
 }
 
 /// Lists the known case-insensitive collations. We assume that they treat two different simple ASCII
 /// characters as equal only if those differ in case. A test checks that assumption.
-#[doc(hidden)]
 pub fn folded_collations() -> impl Iterator<Item = &'static str> {
     charset::CASE_INSENSITIVE.into_iter()
 }

@@ -8,6 +8,7 @@ mod location;
 mod message;
 
 use oncesink_engine::internal::SuspectedCause;
+use oncesink_engine::store::translate_errors_of;
 use oncesink_engine::{Class, DataError, Failure, Reason};
 use sqlx::error::DatabaseError;
 use sqlx::mysql::MySqlDatabaseError;
@@ -43,6 +44,11 @@ pub(super) fn classify_borrowed(error: &sqlx::Error) -> Failure {
         }
         error => Failure::new(Class::Transient, error.to_string()),
     }
+}
+
+/// Registers the MySQL error classifier. Call it before running a query without a store.
+pub fn register_error_classifier() {
+    translate_errors_of("mysql", classify_driver_error);
 }
 
 /// Classifies an error if it comes from the MySQL driver.

@@ -72,7 +72,6 @@ use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::internal::store::SessionSharing;
 use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
-    translate_errors_of,
 };
 use oncesink_engine::{
     CommitFailure, DeadLetter, Failure, Isolation, SinkSettings, Statements, TopicPartition,
@@ -120,12 +119,6 @@ pub struct Mysql {
     suspected_lock_timeout: SuspectedLockTimeout,
 }
 
-/// Registers the MySQL error classifier. Call it before running a query without a store.
-#[doc(hidden)]
-pub fn register_error_classifier() {
-    translate_errors_of("mysql", classify::classify_driver_error);
-}
-
 impl Mysql {
     /// Creates the store for a consumer group, without connecting.
     ///
@@ -137,7 +130,7 @@ impl Mysql {
 
     /// Does the same as [`Self::new`], with a time zone that takes precedence over one in the URL.
     fn in_time_zone(config: MysqlConfig, group: &str, zone: Option<SessionZone>) -> Result<Self, Failure> {
-        register_error_classifier();
+        classify::register_error_classifier();
         bookkeeping::check_group(group)?;
 
         // Validate the URL now. The connection options are built again for each connection.

@@ -57,7 +57,6 @@ impl ReplicationSettings {
 ///
 /// # Errors
 /// Returns the classified database error.
-#[doc(hidden)]
 pub async fn requires_primary_key(tx: &mut Tx) -> Result<bool, Failure> {
     let settings = ReplicationSettings::read(tx).await?;
     let switches = ["sql_require_primary_key", "innodb_force_primary_key", "wsrep_on"];

@@ -9,7 +9,6 @@ use sqlx::{MySqlConnection, Row};
 use super::tx::Tx;
 
 /// Whether a table stores its rows as durably and transactionally as the offsets table does.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TableDurability {
     /// A permanent InnoDB table.
@@ -35,7 +34,6 @@ impl TableDurability {
 ///
 /// # Errors
 /// Returns the classified database error.
-#[doc(hidden)]
 pub async fn storage_of(tx: &mut Tx, database: &str, table: &str) -> Result<TableDurability, Failure> {
     storage(tx.connection(), database, table).await
 }

@@ -69,7 +69,6 @@ use crate::value;
 /// Lists the supported column types with the values that they accept, for the test of the documentation. The
 /// names and the order match the documentation. The last three are user-defined types, which accept whatever
 /// their labels, base type or elements do.
-#[doc(hidden)]
 pub fn column_types() -> impl Iterator<Item = (&'static str, plan::AcceptedValueKind)> {
     const NO_MODIFIER: i32 = -1;
 

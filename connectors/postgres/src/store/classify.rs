@@ -7,10 +7,16 @@
 //! records.
 
 use oncesink_engine::internal::SuspectedCause;
+use oncesink_engine::store::translate_errors_of;
 use oncesink_engine::{Class, DataError, Failure, Reason};
 use oncesink_sql::internal::driver;
 use sqlx::error::DatabaseError;
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
+
+/// Registers the Postgres error classifier. Call it before running a query without a store.
+pub fn register_error_classifier() {
+    translate_errors_of("postgres", classify_driver_error);
+}
 
 /// Classifies an error if it comes from the Postgres driver.
 pub(super) fn classify_driver_error(error: &(dyn DatabaseError + 'static)) -> Option<Failure> {

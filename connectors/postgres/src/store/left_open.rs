@@ -22,7 +22,6 @@ const PARTS: [(&str, &[&str], &[&str]); 9] = [
 
 /// Describes the settings that the environment supplies for this URL. Returns `None` if there are none, or if
 /// it is not a Postgres URL.
-#[doc(hidden)]
 pub(super) fn left_open(url: &str, environment: &Environment) -> Option<String> {
     let url = UrlParts::split(url).filter(|url| ["postgres", "postgresql"].contains(&url.scheme))?;
     // A colon inside brackets belongs to an IPv6 address.

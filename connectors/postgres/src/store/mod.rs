@@ -20,7 +20,7 @@ pub use config::{PostgresConfig, Timeouts};
 pub use url::check_url;
 
 // Connections and their errors.
-mod classify;
+pub(crate) mod classify;
 mod connect;
 mod connect_failure;
 mod encryption;
@@ -67,7 +67,6 @@ use std::sync::{Arc, OnceLock};
 use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
-    translate_errors_of,
 };
 use oncesink_engine::{Class, CommitFailure, DeadLetter, Failure, SinkSettings, Statements, TopicPartition};
 use oncesink_sql::internal::bookkeeping;
@@ -116,12 +115,6 @@ pub struct Postgres {
     summaries: offsets::Summaries,
 }
 
-/// Registers the Postgres error classifier. Call it before running a query without a store.
-#[doc(hidden)]
-pub fn register_error_classifier() {
-    translate_errors_of("postgres", classify::classify_driver_error);
-}
-
 impl Postgres {
     /// Creates the store for a consumer group, without connecting.
     ///
@@ -137,7 +130,7 @@ impl Postgres {
         group: &str,
         zone: Option<SessionZone>,
     ) -> Result<Self, Failure> {
-        register_error_classifier();
+        classify::register_error_classifier();
         let table = OffsetsTableName::parse(config.offsets.as_deref())?;
         bookkeeping::check_group(group)?;
 

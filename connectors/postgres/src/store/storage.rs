@@ -10,7 +10,6 @@ use super::unnamed;
 use crate::catalog::partitions_of;
 
 /// Whether a relation stores its rows as durably as the offsets table does.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TableDurability {
     /// A permanent, local, logged table. For a partitioned table, this holds for all partitions.
@@ -41,7 +40,6 @@ impl TableDurability {
 ///
 /// # Errors
 /// Returns the classified database error.
-#[doc(hidden)]
 pub async fn storage_of(tx: &mut Tx, schema: &str, table: &str) -> Result<TableDurability, Failure> {
     storage(tx.sql(), schema, table).await
 }

@@ -12,6 +12,7 @@ mod parsed;
 pub(crate) mod typed;
 
 use oncesink_engine::Reason;
+use oncesink_sql::internal::boolean_or_digit;
 use oncesink_sql::plan::capability::Class;
 use oncesink_sql::plan::{AcceptedValueKind, Cell, ColumnTypeDetail, NonFinite};
 use oncesink_sql::value::{self, ColumnReadOptions, ConversionError, TextColumnLimits};
@@ -77,7 +78,7 @@ fn scalar(
         ScalarType::Label => out.extend_from_slice(storable(&value::text(raw)?)?.as_bytes()),
 
         ScalarType::Bytea => out.extend_from_slice(&value::bytes(raw, form)?),
-        ScalarType::Boolean => out.push(u8::from(value::boolean_or_digit(raw)?)),
+        ScalarType::Boolean => out.push(u8::from(boolean_or_digit(raw)?)),
         ScalarType::Uuid => out.extend_from_slice(&value::uuid(raw)?),
 
         ScalarType::TimestampTz(digits) => {

@@ -13,7 +13,7 @@ macro_rules! operator_methods {
             /// # Errors
             /// Returns the classified database error.
             pub async fn pending(&self) -> Result<Vec<i32>, oncesink_engine::Failure> {
-                $crate::offsets::pending(self, $migrations).await
+                $crate::internal::offsets::pending(self, $migrations).await
             }
 
             /// Applies the pending migrations and recreates dropped tables. Returns one line for each action.
@@ -29,7 +29,7 @@ macro_rules! operator_methods {
                 &self,
                 adopt: Option<oncesink_engine::store::operator_rules::OffsetMeaning>,
             ) -> Result<Vec<String>, oncesink_engine::Failure> {
-                $crate::offsets::apply(self, $migrations, adopt).await
+                $crate::internal::offsets::apply(self, $migrations, adopt).await
             }
 
             /// Returns the stored state of every partition of one consumer group, or of all groups. The rows
@@ -42,7 +42,7 @@ macro_rules! operator_methods {
                 group: Option<&str>,
             ) -> Result<Vec<oncesink_engine::store::operator_rules::StatusRow>, oncesink_engine::Failure>
             {
-                $crate::offsets::status(self, group).await
+                $crate::internal::offsets::status(self, group).await
             }
 
             /// Skips the record at offset `expect`, which must be the stored offset of the partition.
@@ -58,7 +58,7 @@ macro_rules! operator_methods {
                 oncesink_engine::store::operator_rules::OffsetMove,
                 oncesink_engine::store::operator_rules::CommandError,
             > {
-                $crate::offsets::skip(self, place, expect, reason).await
+                $crate::internal::offsets::skip(self, place, expect, reason).await
             }
 
             /// Resumes a stopped or paused partition at its stored offset.
@@ -73,7 +73,7 @@ macro_rules! operator_methods {
                 oncesink_engine::store::operator_rules::OffsetMove,
                 oncesink_engine::store::operator_rules::CommandError,
             > {
-                $crate::offsets::resume(self, place, reason).await
+                $crate::internal::offsets::resume(self, place, reason).await
             }
 
             /// Sets the stored offsets, and records the current cluster, topic id and target with them.
@@ -88,7 +88,7 @@ macro_rules! operator_methods {
                 Vec<oncesink_engine::store::operator_rules::OffsetMove>,
                 oncesink_engine::store::operator_rules::CommandError,
             > {
-                $crate::offsets::reset(self, reset, &Default::default()).await
+                $crate::internal::offsets::reset(self, reset, &Default::default()).await
             }
 
             /// Keeps the stored offsets of a topic, but records the current sink and target with them. This
@@ -106,7 +106,7 @@ macro_rules! operator_methods {
                 Vec<oncesink_engine::store::operator_rules::OffsetMove>,
                 oncesink_engine::store::operator_rules::CommandError,
             > {
-                $crate::offsets::take_over(self, topic, cluster_id, reason).await
+                $crate::internal::offsets::take_over(self, topic, cluster_id, reason).await
             }
         }
     };

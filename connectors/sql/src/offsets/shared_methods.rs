@@ -23,22 +23,22 @@ macro_rules! with_shared_methods {
                     &self,
                     topics: &[std::sync::Arc<str>],
                 ) -> Result<Vec<Option<i32>>, engine::Failure> {
-                    $crate::offsets::recorded(self, topics).await
+                    $crate::internal::offsets::recorded(self, topics).await
                 }
 
                 fn tables(&self) -> Option<Box<dyn engine::tables::Tables + '_>> {
-                    Some(Box::new($crate::offsets::managed::SqlManagedTables(self)))
+                    Some(Box::new($crate::internal::offsets::managed::SqlManagedTables(self)))
                 }
 
                 fn seen_ids(&self) -> Option<Box<dyn engine::inbox::SeenIds<Self::Tx> + '_>> {
-                    Some(Box::new($crate::offsets::inbox::SqlInbox(self)))
+                    Some(Box::new($crate::internal::offsets::inbox::SqlInbox(self)))
                 }
 
                 async fn rows(
                     &self,
                     places: &[engine::TopicPartition],
                 ) -> Result<Vec<engine::store::Row>, engine::Failure> {
-                    $crate::offsets::rows(self, places).await
+                    $crate::internal::offsets::rows(self, places).await
                 }
 
                 async fn forward(
@@ -49,14 +49,14 @@ macro_rules! with_shared_methods {
                     to: i64,
                     reason: &str,
                 ) -> Result<bool, engine::Failure> {
-                    $crate::offsets::forward(self, place, fence, from, to, reason).await
+                    $crate::internal::offsets::forward(self, place, fence, from, to, reason).await
                 }
 
                 async fn state_reason(
                     &self,
                     place: &engine::TopicPartition,
                 ) -> Result<Option<String>, engine::Failure> {
-                    $crate::offsets::state_reason(self, place).await
+                    $crate::internal::offsets::state_reason(self, place).await
                 }
 
                 async fn note_epoch(
@@ -64,11 +64,11 @@ macro_rules! with_shared_methods {
                     seen: &engine::store::Row,
                     leader_epoch: i32,
                 ) -> Result<(), engine::Failure> {
-                    $crate::offsets::note_epochs(self, &[(seen.clone(), leader_epoch)]).await
+                    $crate::internal::offsets::note_epochs(self, &[(seen.clone(), leader_epoch)]).await
                 }
 
                 async fn note_complete(&self, marks: &[engine::store::Mark]) -> Result<(), engine::Failure> {
-                    $crate::offsets::note_complete(self, marks).await
+                    $crate::internal::offsets::note_complete(self, marks).await
                 }
 
                 async fn let_go(
@@ -76,7 +76,7 @@ macro_rules! with_shared_methods {
                     held: &[(engine::TopicPartition, engine::store::Fence)],
                     why: Option<&str>,
                 ) -> Result<(), engine::Failure> {
-                    $crate::offsets::let_go(self, held, why).await
+                    $crate::internal::offsets::let_go(self, held, why).await
                 }
             }
         };
@@ -93,17 +93,17 @@ macro_rules! with_shared_methods {
                     &self,
                     places: &[engine::TopicPartition],
                 ) -> Result<Vec<engine::internal::store::StoredIdentity>, engine::Failure> {
-                    $crate::offsets::stored_identities(self, places).await
+                    $crate::internal::offsets::stored_identities(self, places).await
                 }
 
                 async fn group_identities(
                     &self,
                 ) -> Result<Vec<engine::internal::store::StoredIdentity>, engine::Failure> {
-                    $crate::offsets::group_identities(self).await
+                    $crate::internal::offsets::group_identities(self).await
                 }
 
                 async fn note_epochs(&self, epochs: &[(engine::store::Row, i32)]) -> Result<(), engine::Failure> {
-                    $crate::offsets::note_epochs(self, epochs).await
+                    $crate::internal::offsets::note_epochs(self, epochs).await
                 }
             }
         };
@@ -135,18 +135,18 @@ macro_rules! with_shared_methods {
                 }
 
                 async fn status(&self, group: &str) -> Result<Vec<rules::StatusRow>, rules::CommandError> {
-                    Ok($crate::offsets::status(self, Some(group)).await?)
+                    Ok($crate::internal::offsets::status(self, Some(group)).await?)
                 }
 
                 fn letters(
                     &self,
                 ) -> Result<Box<dyn engine::letters::ReplayOperations<Self::Tx> + '_>, rules::CommandError>
                 {
-                    Ok(Box::new($crate::offsets::SqlDeadLetterStore(self)))
+                    Ok(Box::new($crate::internal::offsets::SqlDeadLetterStore(self)))
                 }
 
                 fn controls(&self) -> Option<Box<dyn engine::internal::store::controls::OperatorControls + '_>> {
-                    Some(Box::new($crate::offsets::SqlOperatorControls(self)))
+                    Some(Box::new($crate::internal::offsets::SqlOperatorControls(self)))
                 }
 
                 async fn skip(
@@ -155,7 +155,7 @@ macro_rules! with_shared_methods {
                     expect: i64,
                     reason: &str,
                 ) -> Result<rules::OffsetMove, rules::CommandError> {
-                    $crate::offsets::skip(self, place, expect, reason).await
+                    $crate::internal::offsets::skip(self, place, expect, reason).await
                 }
 
                 async fn resume(
@@ -163,14 +163,14 @@ macro_rules! with_shared_methods {
                     place: &engine::TopicPartition,
                     reason: Option<&str>,
                 ) -> Result<rules::OffsetMove, rules::CommandError> {
-                    $crate::offsets::resume(self, place, reason).await
+                    $crate::internal::offsets::resume(self, place, reason).await
                 }
 
                 async fn reset(
                     &self,
                     reset: &rules::ResetRequest<'_>,
                 ) -> Result<Vec<rules::OffsetMove>, rules::CommandError> {
-                    $crate::offsets::reset(self, reset, &Default::default()).await
+                    $crate::internal::offsets::reset(self, reset, &Default::default()).await
                 }
 
                 async fn guarded_reset(
@@ -179,7 +179,7 @@ macro_rules! with_shared_methods {
                     reset: &rules::ResetRequest<'_>,
                     guards: &engine::internal::store::ResetGuards,
                 ) -> Result<Vec<rules::OffsetMove>, rules::CommandError> {
-                    $crate::offsets::reset(self, reset, guards).await
+                    $crate::internal::offsets::reset(self, reset, guards).await
                 }
 
                 async fn take_over(
@@ -189,7 +189,7 @@ macro_rules! with_shared_methods {
                     cluster_id: &str,
                     reason: &str,
                 ) -> Result<Vec<rules::OffsetMove>, rules::CommandError> {
-                    $crate::offsets::take_over(self, topic, cluster_id, reason).await
+                    $crate::internal::offsets::take_over(self, topic, cluster_id, reason).await
                 }
             }
         };

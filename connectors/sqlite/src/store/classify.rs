@@ -5,11 +5,17 @@
 
 use libsqlite3_sys as native;
 use oncesink_engine::internal::SuspectedCause;
+use oncesink_engine::store::translate_errors_of;
 use oncesink_engine::{Class, DataError, Failure, Reason};
 use sqlx::error::DatabaseError;
 use sqlx::sqlite::SqliteError;
 
 const SYNTAX_ERRORS: [&str; 3] = ["near \"", "incomplete input", "unrecognized token"];
+
+/// Registers the SQLite error classifier. Call it before running a query without a store.
+pub fn register_error_classifier() {
+    translate_errors_of("sqlite", classify_driver_error);
+}
 
 /// Classifies an error if it comes from the SQLite driver.
 pub(super) fn classify_driver_error(error: &(dyn DatabaseError + 'static)) -> Option<Failure> {

@@ -40,7 +40,7 @@ mod tables;
 
 pub(crate) mod storage;
 
-mod classify;
+pub(crate) mod classify;
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -52,7 +52,6 @@ use oncesink_engine::config::Durability;
 use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
-    translate_errors_of,
 };
 use oncesink_engine::{CommitFailure, DeadLetter, Failure, Statements, TopicPartition};
 use oncesink_sql::internal::bookkeeping;
@@ -94,19 +93,13 @@ pub struct Sqlite {
     summaries: offsets::Summaries,
 }
 
-/// Registers the SQLite error classifier. Call it before running a query without a store.
-#[doc(hidden)]
-pub fn register_error_classifier() {
-    translate_errors_of("sqlite", classify::classify_driver_error);
-}
-
 impl Sqlite {
     /// Creates the store for a consumer group, without opening the file.
     ///
     /// # Errors
     /// Returns a `Fatal` failure for an invalid URL, table name or group name.
     pub fn new(config: SqliteConfig, group: &str) -> Result<Self, Failure> {
-        register_error_classifier();
+        classify::register_error_classifier();
         let names = Arc::new(names::parse(config.offsets.as_deref())?);
         bookkeeping::check_group(group)?;
         Ok(Self {

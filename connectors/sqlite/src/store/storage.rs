@@ -11,7 +11,6 @@ use super::tx::Tx;
 ///
 /// # Errors
 /// Returns the classified database error.
-#[doc(hidden)]
 pub async fn unfit(tx: &mut Tx, table: &str) -> Result<Option<String>, Failure> {
     let temporary: bool = sqlx::query_scalar(
         "SELECT EXISTS (SELECT 1 FROM temp.sqlite_schema WHERE type IN ('table', 'view') AND name = ?1 COLLATE NOCASE)",

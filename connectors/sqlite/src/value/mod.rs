@@ -12,6 +12,7 @@ pub(crate) mod typed;
 use std::sync::Arc;
 
 use oncesink_engine::Reason;
+use oncesink_sql::internal::boolean_or_digit;
 use oncesink_sql::plan::Cell;
 use oncesink_sql::value::{self, ColumnReadOptions, ConversionError, TextColumnLimits, ValueInterpretation};
 use sqlx::encode::IsNull;
@@ -47,7 +48,7 @@ pub(crate) fn encode(
         ColumnType::Numeric(bounds) => number::exact(raw, bounds, out)?,
         ColumnType::Text(limit) => text(raw, limit, form.reading, out)?,
         ColumnType::Blob(limit) => blob(&value::bytes(raw, form)?, limit, out)?,
-        ColumnType::Boolean => integer(i64::from(value::boolean_or_digit(raw)?), out),
+        ColumnType::Boolean => integer(i64::from(boolean_or_digit(raw)?), out),
         ColumnType::Date => time::date(value::date(raw, form)?, out)?,
         ColumnType::Time(digits) => time::time_of_day(value::time_of_day(raw, digits, form)?, digits, out),
         ColumnType::Timestamp(digits) => time::wall(value::wall(raw, digits, form)?, digits, out)?,

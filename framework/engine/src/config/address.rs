@@ -12,9 +12,9 @@ pub const ESCAPING_FIX: &str = "in a user name or password, write ? as %3F, # as
 
 /// The parts of `scheme://login@host,host/path?query`, none of which is decoded. The type implements neither
 /// `Debug` nor `Display`, because it may hold a password.
-#[doc(hidden)]
 #[derive(Clone, Copy)]
 #[non_exhaustive]
+#[allow(missing_docs)]
 pub struct UrlParts<'u> {
     pub scheme: &'u str,
     pub user: Option<&'u str>,
@@ -102,7 +102,6 @@ fn decode(text: &str) -> String {
 }
 
 /// Returns the names and values in the query of a URL, decoded as the drivers decode them.
-#[doc(hidden)]
 pub fn parameters(query: &str) -> Vec<(String, String)> {
     // Like the drivers, ignore the fragment and the line break that ends a file.
     let query = split_off(query, '#').0.trim_end().replace('+', " ");

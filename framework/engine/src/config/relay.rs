@@ -17,7 +17,6 @@ use crate::model::outbox::{
 use crate::model::settings::OnBadRecord;
 
 /// A commented TOML file that lists every option of a relay with its default.
-#[doc(hidden)]
 pub const RELAY_REFERENCE: &str = include_str!("relay.toml");
 
 /// The default linger time of a relay. A commit costs the brokers the same however few events it has.

@@ -23,7 +23,6 @@ use crate::util::secret::Secret;
 use crate::util::units::{show_bytes, show_duration};
 
 /// One option of the effective configuration.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq)]
 pub struct ResolvedOption {
     /// The option's sections and name, such as `["sinks", "orders", "batch", "rows"]`.
@@ -38,7 +37,6 @@ pub struct ResolvedOption {
 }
 
 /// The effective configuration.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq)]
 pub struct ResolvedConfig {
     keys: Vec<ResolvedOption>,

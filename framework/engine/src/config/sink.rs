@@ -451,7 +451,6 @@ fn policy(node: &ConfigNode, other_values: &str) -> Result<StartPolicy, String> 
 }
 
 /// Parses a start policy, which is `earliest`, `latest` or an RFC 3339 time.
-#[doc(hidden)]
 pub fn parse_policy(text: &str) -> Option<StartPolicy> {
     match text {
         "earliest" => Some(StartPolicy::Earliest),

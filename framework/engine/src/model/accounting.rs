@@ -62,7 +62,6 @@ impl PartialEq for Written {
 }
 
 /// How many records of one topic a batch read, and what happened to them.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicCounts {
     pub(crate) topic: Arc<str>,

@@ -88,7 +88,6 @@ pub(crate) struct Marks {
 }
 
 /// Why a call failed, for code that has to act on the reason without reading the message.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum FailureCause {

@@ -16,9 +16,9 @@ use crate::model::sink::SinkFacts;
 const DESCRIBED_MAX: usize = 10;
 
 /// What a sink knows about the tables of one topic.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
+#[allow(missing_docs)]
 pub struct TopicHazards {
     pub hazards: Vec<Hazard>,
     /// The tables that the topic keeps as copies of source tables.
@@ -30,16 +30,16 @@ pub struct TopicHazards {
 }
 
 /// A table that follows a source table through its change events.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
+#[allow(missing_docs)]
 pub struct CopiedTable {
     pub name: String,
     pub gets_deletes: bool,
 }
 
 /// Something that spoils rows under a condition.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
+#[allow(missing_docs)]
 pub struct Hazard {
     pub condition: HazardCondition,
     /// Names the table and the effect. Without `object`, it also has the fix.
@@ -48,8 +48,8 @@ pub struct Hazard {
 }
 
 /// A trigger or a foreign key of a copy.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
+#[allow(missing_docs)]
 pub struct HazardousObject {
     /// The entry of `accept_in_copy` that accepts it, as a TOML string.
     pub entry: String,
@@ -59,9 +59,9 @@ pub struct HazardousObject {
 }
 
 /// When a hazard does harm. A table without a schema stands for the tables of that name in every schema.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
+#[allow(missing_docs)]
 pub enum HazardCondition {
     Always,
     /// One of these tables is a copy.

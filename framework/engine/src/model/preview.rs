@@ -206,7 +206,6 @@ impl Touches {
 }
 
 /// The version of a row, whose order only the sink knows.
-#[doc(hidden)]
 pub trait OrderedVersion: Any + std::fmt::Debug + Send + Sync + std::panic::RefUnwindSafe {
     /// Returns whether this version is certainly lower than another.
     fn is_below(&self, other: &dyn OrderedVersion) -> bool;

@@ -12,7 +12,6 @@ use crate::model::error::{Failure, FailureCause, Reason};
 use crate::model::record::TopicPartition;
 
 /// What a record may have to do with an error.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum SuspectedCause {

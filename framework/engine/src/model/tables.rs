@@ -23,11 +23,9 @@ use crate::model::unknown_fields::TopicField;
 use crate::{Class, Failure, command_hints};
 
 /// The kind of the event that records which connector a consumer group uses.
-#[doc(hidden)]
 pub const CONNECTOR_EVENT: &str = EventKind::Connector.name();
 
 /// The stored target of handlers whose author has not named what they write.
-#[doc(hidden)]
 pub const DEFAULT_HANDLER_TARGET: &str = "handler";
 
 /// A table that a sink may create or add columns to.
@@ -170,7 +168,6 @@ pub trait Tables: Send + Sync {
 }
 
 /// A SQL table that a sink writes, or a custom statement that it runs.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct TargetTable {
@@ -197,9 +194,9 @@ impl TargetTable {
 }
 
 /// The stored offset of another consumer group, and what is known about that group's writes.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
+#[allow(missing_docs)]
 pub struct OtherGroupOffset {
     pub group: String,
     pub row: StoredIdentity,
@@ -212,15 +209,16 @@ pub struct OtherGroupOffset {
 }
 
 impl OtherGroupOffset {
+    /// Describes an offset about whose writes nothing is known yet.
     pub fn new(group: String, row: StoredIdentity, topic_id: Option<String>, offset: i64) -> Self {
         Self { group, row, topic_id, offset, access: Vec::new(), shares_topics: false }
     }
 }
 
 /// A table that a consumer group fills from a topic.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
+#[allow(missing_docs)]
 pub struct GroupTargetTable {
     pub group: String,
     pub topic: String,
@@ -230,6 +228,7 @@ pub struct GroupTargetTable {
 }
 
 impl GroupTargetTable {
+    /// Copies the names into a new value.
     pub fn new(group: &str, topic: &str, table: &str, table_id: &str) -> Self {
         let [group, topic, table, table_id] = [group, topic, table, table_id].map(str::to_owned);
         Self { group, topic, table, table_id }
@@ -241,7 +240,6 @@ impl GroupTargetTable {
 }
 
 /// Which groups fill which tables, now and in the past.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct TableOwners {
@@ -254,25 +252,23 @@ pub struct TableOwners {
 }
 
 impl TableOwners {
+    /// Returns the ID of the table that has this name now.
     pub fn id_of(&self, table: &str) -> Option<&str> {
         self.current.iter().find(|filled| filled.table == table).map(|filled| &*filled.table_id)
     }
 }
 
 /// The code of a warning about a table whose fix is replica mode.
-#[doc(hidden)]
 pub const NEEDS_REPLICA_MODE: &str = "needs_replica_mode";
 
 /// Returns the distinct warnings and notes about a sink's tables, whose subjects are the tables. `targets` has
 /// all topics of the sink, each with its target.
-#[doc(hidden)]
 pub fn table_diagnostics(sink: &dyn SinkFacts, targets: &[(Arc<str>, String)]) -> BTreeSet<Diagnostic> {
     let written = targets.iter().flat_map(|(_, target)| target_tables(target)).collect();
     targets.iter().flat_map(|(topic, _)| sink.table_warnings(topic, &written)).collect()
 }
 
 /// Splits the [target](crate::Sink::target) of a table sink into the names of its tables.
-#[doc(hidden)]
 pub fn target_tables(target: &str) -> impl Iterator<Item = &str> {
     target.split(", ")
 }

@@ -5,6 +5,6 @@ pub(crate) mod erased;
 #[cfg(test)]
 pub(crate) mod growing_numbers;
 mod memory;
-pub mod metrics;
+pub(crate) mod metrics;
 pub(crate) mod supervisor;
 pub(crate) mod writer;

@@ -1,11 +1,9 @@
 //! The highest layer: the features that are built on sinks, such as the outbox relay and the replay of dead
 //! letters.
 
-pub mod dead_letters;
-pub mod entries;
-#[doc(hidden)]
+pub(crate) mod dead_letters;
+pub(crate) mod entries;
 pub mod id_paths;
 pub(crate) mod operable;
-pub mod relay;
-#[doc(hidden)]
+pub(crate) mod relay;
 pub mod verify;

@@ -15,11 +15,9 @@ static PROGRAM: OnceLock<String> = OnceLock::new();
 static IMPLIED_SINKS: OnceLock<(Vec<String>, bool)> = OnceLock::new();
 
 /// The configuration file that is used if none is given.
-#[doc(hidden)]
 pub const DEFAULT_CONFIG: &str = "oncesink.toml";
 
 /// Sets the configuration file for suggested commands. Only the first call has an effect.
-#[doc(hidden)]
 pub fn name_config(path: &Path) {
     let path = path.display().to_string();
     if path != DEFAULT_CONFIG {
@@ -30,7 +28,6 @@ pub fn name_config(path: &Path) {
 
 /// Sets the program name for suggested commands from the path of the executable. Only the first call has an
 /// effect.
-#[doc(hidden)]
 pub fn name_program(path: &Path) {
     if let Some(name) = path.file_name().and_then(|name| name.to_str()) {
         let _ = PROGRAM.set(quoted(name));
@@ -39,13 +36,11 @@ pub fn name_program(path: &Path) {
 
 /// Remembers the sinks that a command line selects by the topic of the same name, and whether the
 /// configuration has only one sink. Only the first call counts.
-#[doc(hidden)]
 pub fn name_implied_sinks(sinks: Vec<String>, has_one_sink: bool) {
     let _ = IMPLIED_SINKS.set((sinks, has_one_sink));
 }
 
 /// Returns the name of the program in suggested commands.
-#[doc(hidden)]
 pub fn program() -> &'static str {
     PROGRAM.get().map_or("oncesink", String::as_str)
 }
@@ -61,7 +56,6 @@ pub fn command(words: impl Display) -> String {
 }
 
 /// Returns the advice for a missing internal table. New tables would make lost offsets look like a first start.
-#[doc(hidden)]
 pub fn migrate_advice() -> String {
     let [ours, dba] = ["migrate", "migrate --print"].map(command);
     format!(
@@ -72,7 +66,6 @@ pub fn migrate_advice() -> String {
 
 /// Returns the advice for a topic without stored offsets. It names no command, because the one for a first
 /// start would repeat every record after a loss.
-#[doc(hidden)]
 pub fn position_advice() -> String {
     format!("To give it a position, at a first start or after a loss, see {RECOVERING_OFFSETS}")
 }
@@ -96,7 +89,6 @@ fn without_implied_sink(line: &str, implied: &[String], is_only_sink: bool) -> S
 }
 
 /// Quotes a word for a shell, if it needs quoting.
-#[doc(hidden)]
 pub fn quoted(path: &str) -> String {
     let plain = |c: char| {
         c.is_ascii_alphanumeric() || matches!(c, '/' | '.' | '_' | '-' | '+' | '=' | ':' | ',' | '@')

@@ -1,14 +1,12 @@
 //! The lowest layer: small helpers for text, units and secrets, which know nothing of records or servers.
 
 pub(crate) mod back_off;
-pub mod command_hints;
+pub(crate) mod command_hints;
 pub(crate) mod environment;
 pub(crate) mod host;
 pub mod manual;
-#[doc(hidden)]
 pub mod names;
 pub(crate) mod partition_log;
-#[doc(hidden)]
 pub mod path;
 pub(crate) mod plural;
 pub(crate) mod secret;

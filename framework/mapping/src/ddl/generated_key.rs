@@ -4,7 +4,6 @@ use crate::declared::parse;
 use crate::dialect::SqlDialect;
 
 /// Returns the definition of the key column, with a name that none of these columns has.
-#[doc(hidden)]
 pub fn generated_key<'c>(columns: impl Iterator<Item = &'c str> + Clone, dialect: &SqlDialect) -> String {
     let mut name = "oncesink_row_id".to_owned();
     while columns.clone().any(|column| column.eq_ignore_ascii_case(&name)) {
@@ -14,7 +13,6 @@ pub fn generated_key<'c>(columns: impl Iterator<Item = &'c str> + Clone, dialect
 }
 
 /// Adds a generated key to a `CREATE TABLE` statement that oncesink wrote, unless the table has a primary key.
-#[doc(hidden)]
 pub fn with_primary_key(create: &str, dialect: &SqlDialect) -> String {
     match parse::tables(create, "", dialect).as_deref() {
         Ok([table]) if table.primary.is_empty() => {

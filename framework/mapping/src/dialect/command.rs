@@ -1,9 +1,9 @@
 //! The commands of SQL that read or change rows.
 
 /// A command that a row-level security policy can apply to.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
+#[allow(missing_docs)]
 pub enum SqlCommand {
     Select,
     Insert,
@@ -12,6 +12,7 @@ pub enum SqlCommand {
 }
 
 impl SqlCommand {
+    /// Returns the word with which such a statement begins.
     pub const fn keyword(self) -> &'static str {
         match self {
             Self::Select => "SELECT",

@@ -14,6 +14,7 @@ use crate::map::mapping::Mapping;
 use crate::route::step::{RowAction, StepKind};
 use crate::row::records::RecordReader;
 use crate::table::column::{AcceptedValueKind, Table};
+use crate::value::digit::boolean_or_digit;
 use crate::value::{self, ColumnReadOptions, Value, ValueInterpretation, iso};
 
 /// One change that a record makes to a table.
@@ -153,7 +154,7 @@ fn interpret(raw: &str, form: &ColumnReadOptions, converter: &ColumnConverter) -
             return Some(as_json_number(&value::number(raw).ok()?)).filter(|text| json::is_value(text));
         }
         Class::Boolean if !converter.detail.is_integer => {
-            return Some(value::boolean_or_digit(raw).ok()?.to_string());
+            return Some(boolean_or_digit(raw).ok()?.to_string());
         }
         Class::Bytes => return Some(hexadecimal(&value::bytes(raw, form).ok()?)),
         Class::Text | Class::FoldedText if !raw.starts_with(['"', '[']) => raw.to_owned(),

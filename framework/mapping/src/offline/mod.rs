@@ -20,7 +20,6 @@ use crate::batch::encode::{EncodedBatch, TopicMappings};
 use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
 pub use crate::ddl::advice::without_advice;
-#[doc(hidden)]
 pub use crate::ddl::generated_key::{generated_key, with_primary_key};
 pub use crate::ddl::limits::FEWER_COLUMNS;
 pub use crate::ddl::needed::{DdlPlan, ExistingPrimaryKey};

@@ -44,13 +44,11 @@ impl<T: Table> BatchChanges<T> {
     }
 
     /// See [`Database::has_inferred_delete`](super::Database::has_inferred_delete).
-    #[doc(hidden)]
     pub fn has_inferred_delete(&self) -> bool {
         self.table_changes.first().is_some_and(|first| first.changes.has_inferred_delete)
     }
 
     /// Returns the number of rows and keys that remain after merging.
-    #[doc(hidden)]
     pub fn row_count(&self) -> usize {
         self.table_changes.iter().map(|table_changes| table_changes.changes.all_rows.len()).sum()
     }
@@ -73,7 +71,6 @@ impl<T: Table> BatchChanges<T> {
     }
 
     /// Returns changes that only insert rows into one table.
-    #[doc(hidden)]
     pub fn inserting(table: &Arc<T>, changes: Changes) -> Self {
         let table_changes = TableChanges {
             table: Arc::clone(table),

@@ -36,6 +36,7 @@ pub struct BatchSummary<T> {
 }
 
 impl<T: Table> BatchChanges<T> {
+    /// Returns what is needed to judge the result once the changes are written.
     pub fn summary(&self) -> BatchSummary<T> {
         let table_changes = self.table_changes.iter().map(|table_changes| {
             (
@@ -77,13 +78,11 @@ impl<T: Table> BatchChanges<T> {
 
 impl<T: Table> BatchSummary<T> {
     /// See [`Database::has_inferred_delete`](super::Database::has_inferred_delete).
-    #[doc(hidden)]
     pub fn has_inferred_delete(&self) -> bool {
         self.has_inferred_delete
     }
 
     /// See [`BatchChanges::row_count`].
-    #[doc(hidden)]
     pub fn row_count(&self) -> usize {
         self.rows
     }

@@ -9,6 +9,7 @@ use crate::table::column::Table;
 
 /// Consecutive rows of a step, with the columns that a statement binds for each of them.
 #[non_exhaustive]
+#[allow(missing_docs)]
 pub struct Run<'s, T> {
     pub step: &'s Step<'s, T>,
     pub rows: &'s [StepRow<'s>],

@@ -45,6 +45,7 @@ pub struct Search<T> {
 /// What a connector has observed while it ran some steps. The numbers are their `changes_index`.
 #[derive(Debug, Default)]
 #[non_exhaustive]
+#[allow(missing_docs)]
 pub struct Findings {
     pub missing: Vec<MissingRow>,
     /// The steps that a search has left out, each with its last error.

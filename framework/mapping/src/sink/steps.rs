@@ -37,6 +37,7 @@ use crate::table::column::Table;
 /// What a step does with its rows. The variants are listed in the order in which they run, unless the order
 /// of the records decides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[allow(missing_docs)]
 pub enum Operation {
     /// Locks the rows that exist.
     Lock,
@@ -75,6 +76,7 @@ impl Operation {
 
 /// One operation on some rows of a target.
 #[non_exhaustive]
+#[allow(missing_docs)]
 pub struct Step<'p, T> {
     pub table_changes: &'p TableChanges<T>,
     /// The index of `table_changes` in [`BatchChanges::table_changes`]. An ordered `Insert` or `Custom` can
@@ -147,6 +149,7 @@ impl<'p> StepRow<'p> {
         self.columns(table_changes).iter().any(|column| !table_changes.key.contains(column))
     }
 
+    /// Returns whether two rows have values for the same columns.
     #[inline]
     pub fn has_same_columns(&self, other: &Self) -> bool {
         std::ptr::eq(self.group, other.group) || self.group.columns == other.group.columns

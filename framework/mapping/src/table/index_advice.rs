@@ -2,7 +2,6 @@
 
 /// How a table is partitioned. Every unique index of a partitioned table has to contain the partition
 /// columns.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Partitioning {
     /// The partition columns of all levels. Empty if the table is not partitioned.

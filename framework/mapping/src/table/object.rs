@@ -7,9 +7,9 @@ use crate::value::session_zone::DatabaseZone;
 
 /// An object from the catalog. A connector lists only those that matter in the store's current mode. A `fix`
 /// consists of complete statements.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
+#[allow(missing_docs)]
 pub enum TableObject {
     /// A foreign key that is enforced.
     ForeignKey { name: String, parent: String },
@@ -51,9 +51,9 @@ pub enum TableObject {
 }
 
 /// SQL that the database evaluates when a row is written.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 #[non_exhaustive]
+#[allow(missing_docs)]
 pub enum Computation {
     /// The default of a column. `is_instant` says that the column stores a point in time.
     Default {
@@ -79,7 +79,6 @@ pub enum Computation {
 ///
 /// # Errors
 /// Returns a `Fatal` failure with the statements that create all of those policies.
-#[doc(hidden)]
 pub fn require_policies(
     table: &str,
     objects: &[TableObject],

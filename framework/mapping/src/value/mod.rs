@@ -6,6 +6,7 @@
 //! [`ConversionError`]. Its message never quotes the value.
 
 mod decimal;
+pub(crate) mod digit;
 pub(crate) mod non_finite;
 pub use decimal::Decimal;
 pub(crate) use decimal::looks_like_code;
@@ -173,16 +174,6 @@ pub fn boolean(raw: &str) -> Result<bool, ConversionError> {
         "true" => Ok(true),
         "false" => Ok(false),
         _ => Err(wrong_type(raw)),
-    }
-}
-
-/// Does the same as [`boolean`], and also accepts 0 and 1 as a number or a string, as MySQL's tools send them.
-#[doc(hidden)]
-pub fn boolean_or_digit(raw: &str) -> Result<bool, ConversionError> {
-    match raw {
-        "1" | "\"1\"" => Ok(true),
-        "0" | "\"0\"" => Ok(false),
-        _ => boolean(raw),
     }
 }
 

@@ -90,7 +90,6 @@ impl SessionZone {
     }
 
     /// Returns the zone's present offset, such as `+08:00`, unless its clocks are going to be changed.
-    #[doc(hidden)]
     pub fn lasting_offset(&self) -> Option<String> {
         let minutes = self.zone.rules().to_offset(Timestamp::now()).seconds() / 60;
         let sign = if minutes < 0 { '-' } else { '+' };

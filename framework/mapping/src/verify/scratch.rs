@@ -14,7 +14,6 @@ const NOTES_COLUMN: &str = "oncesink notes";
 
 impl<T: Table> TableFactory<T> {
     /// Returns a table with one more column, which holds the notes about each expected row.
-    #[doc(hidden)]
     pub fn with_notes_column(self, table: &T) -> T {
         let mut declared = DeclaredTable::named(&TableName { schema: None, table: String::new() });
         let text = ColumnType::Text.name(self.dialect);

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use oncesink::command_hints;
 use oncesink::config::SinkSection;
+use oncesink::internal::command_hints::quoted;
 use oncesink::internal::store::copies::{OriginalOffsets, is_mirrored_name, start_command};
 use oncesink::internal::store::halts::{HaltKind, NeededReset};
 use oncesink::store::TopicIdentity;
@@ -145,7 +146,7 @@ impl Pairing<'_> {
     /// Returns the command that moves one topic in the same way as the current command.
     pub(super) fn move_command(&self, copy: &str, original: &str) -> String {
         let method = match &self.reset.from {
-            Some(path) => format!(" --from {}", command_hints::quoted(&path.display().to_string())),
+            Some(path) => format!(" --from {}", quoted(&path.display().to_string())),
             None if self.reset.same_offsets => " --same-offsets".to_owned(),
             None => String::new(),
         };

@@ -28,6 +28,7 @@ pub type VerifiedStream = SslStream<TcpStream>;
 
 /// Where a server is.
 #[derive(Clone, Copy, Debug)]
+#[allow(missing_docs)]
 pub struct ServerAddress<'a> {
     /// The name that its certificate must have.
     pub host: &'a str,

@@ -42,6 +42,7 @@ impl DriverSocket {
         Ok(Self { listener: UnixListener::bind(directory.join(name))?, directory })
     }
 
+    /// Returns the private directory of the socket.
     pub fn directory(&self) -> &Path {
         &self.directory
     }

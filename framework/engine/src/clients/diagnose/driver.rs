@@ -6,6 +6,7 @@
 use super::{TlsFiles, TlsOptionNames, TlsProbeResult, TlsVerification};
 
 /// The details of a failed attempt to connect to a database.
+#[allow(missing_docs)]
 pub struct FailedConnection {
     /// The driver's error message.
     pub driver_message: String,

@@ -11,6 +11,7 @@ use super::TlsOptionNames;
 
 /// The TLS files that the configuration names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[allow(missing_docs)]
 pub struct TlsFiles {
     /// A file or directory with CA certificates.
     pub ca: Option<PathBuf>,

@@ -26,6 +26,7 @@ pub use tls_probe::{
 
 /// The names of the TLS options in the configuration, for use in messages.
 #[derive(Clone, Copy, Debug)]
+#[allow(missing_docs)]
 pub struct TlsOptionNames {
     /// The option that has the server's address.
     pub address: &'static str,
@@ -36,6 +37,7 @@ pub struct TlsOptionNames {
 
 /// What is wrong with the server's certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs)]
 pub enum CertificateFlaw {
     WrongName,
     Expired,

@@ -20,6 +20,7 @@ const REFUSAL: Duration = Duration::from_millis(700);
 
 /// How strictly the server's certificate is verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs)]
 pub enum TlsVerification {
     Nothing,
     Authority,

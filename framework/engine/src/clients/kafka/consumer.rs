@@ -61,7 +61,6 @@ const DEFAULT_CLOSE_DEADLINE: Duration = Duration::from_secs(30);
 const MIRROR_MAX: Duration = Duration::from_secs(3);
 
 /// The error returned when a Kafka client cannot be created.
-#[doc(hidden)]
 #[derive(Debug, thiserror::Error)]
 #[error("the Kafka client cannot be created: {0}")]
 pub struct ClientError(pub(super) String);
@@ -73,7 +72,6 @@ impl ClientError {
 }
 
 /// A handle to the consumer thread. Dropping it stops the thread, but does not wait for it.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct ConsumerHandle {
     commands: mpsc::Sender<ConsumerCommand>,
@@ -168,7 +166,6 @@ impl LoopHeartbeat {
 /// # Errors
 ///
 /// Fails if librdkafka rejects the settings, or if a thread or file descriptor cannot be created.
-#[doc(hidden)]
 pub fn start(
     settings: &ConsumerSettings,
     writers: usize,
@@ -184,7 +181,6 @@ pub fn start(
 /// # Errors
 ///
 /// Fails like [`start`].
-#[doc(hidden)]
 pub fn start_seated(
     settings: &ConsumerSettings,
     writers: usize,

@@ -8,19 +8,16 @@ use super::{ErrorCode, OversizedResponse};
 use crate::model::record::TopicPartition;
 
 /// Identifies one claim of a partition. The supervisor chooses it, and the consumer thread only returns it.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ClaimNumber(pub u64);
 
 /// Identifies one period of owning partitions, from [`ConsumerEvent::Assigned`] to [`ConsumerEvent::Revoked`]
 /// or [`ConsumerEvent::Lost`]. A [`FetchStart`] names the tenure in which its partition was claimed. If the
 /// partition was lost and assigned again in the meantime, the start is rejected, because its offset is stale.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct AssignmentEpoch(pub u64);
 
 /// A message from the consumer thread to the supervisor.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConsumerEvent {
     /// The group has assigned partitions to us. The thread has already answered with an empty incremental
@@ -98,7 +95,6 @@ pub enum ConsumerEvent {
 }
 
 /// The kind of fatal error that ended a Kafka client.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FatalErrorKind {
     /// Another member with our `group.instance.id` has replaced us (classic protocol).
@@ -110,7 +106,6 @@ pub enum FatalErrorKind {
 }
 
 /// A request to the consumer thread. Commands are carried out in order and within milliseconds.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConsumerCommand {
     /// Fetch these partitions from these offsets. Each is answered by [`ConsumerEvent::Positioned`] or
@@ -142,7 +137,6 @@ pub enum ConsumerCommand {
 }
 
 /// The position from which to fetch a claimed partition, and the writer that receives its records.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FetchStart {
     /// The partition.

@@ -35,7 +35,6 @@ const FAILURES_MAX: u32 = 10;
 type OffsetMap = BTreeMap<TopicPartition, i64>;
 
 /// The offsets in a sink's own consumer group, divided by who has committed them.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct GroupProgress {
     /// The copies of the sink's stored offsets.

@@ -1,7 +1,6 @@
 //! Kafka as the target of a sink, and a cluster for tests.
 //!
-//! A sink that writes to topics uses the store [`Kafka`], and sends [`OutgoingRecord`] records through its
-//! [`Tx`]. [`MockCluster`] runs brokers inside the process.
+//! [`crate::kafka`] describes what users see of it.
 
 // The other items of this module are the clients that are built on librdkafka. The command and the tests
 // import them from `internal::kafka`.
@@ -48,10 +47,9 @@ mod assignment;
 mod last_timeout;
 pub(crate) use ffi::{QueueItem, WriterQueueReader};
 mod mock;
-#[doc(hidden)]
 pub mod producer;
 pub(crate) mod receipt;
-pub mod topics;
+pub(crate) mod topics;
 pub use mock::MockCluster;
 pub(crate) mod monitor;
 #[cfg(feature = "testing")]

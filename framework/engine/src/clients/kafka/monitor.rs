@@ -24,16 +24,13 @@ mod shared_request;
 mod topics;
 mod writing;
 
-#[doc(hidden)]
 pub use api_versions::TransactionContents;
 pub use group::MemberAssignment;
 pub(crate) use group_client::GroupClient;
 pub use log_reader::LogReader;
-#[doc(hidden)]
 pub use members::{GroupMember, GroupMembers};
 pub use offsets::PartitionBounds;
 pub use oversized::OversizedResponse;
-#[doc(hidden)]
 pub use record_times::{NextRecord, RecordTimeReader};
 pub use topics::{TopicFacts, TopicState};
 pub use writing::{TopicWritability, TransactionalIdResponse};
@@ -97,7 +94,6 @@ impl SharedRequests {
 }
 
 /// The error of a metadata request.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MonitorError {
     /// No broker answered in time, or the broker could not answer. A retry may succeed.
@@ -125,7 +121,6 @@ impl MonitorError {
 }
 
 /// The id and size of a Kafka cluster.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterFacts {
     /// The cluster's id. It is empty if the brokers report none.
@@ -142,7 +137,6 @@ pub(super) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// A Kafka client for metadata and offset requests, which joins no consumer group. It is cheap to clone.
-#[doc(hidden)]
 #[derive(Clone)]
 pub struct Monitor(Arc<MonitorState>);
 

@@ -33,7 +33,6 @@ use crate::model::record::TopicPartition;
 pub use crate::model::store::membership::GroupMemberIdentity;
 
 /// After this time the brokers abort a transaction. It is also the timeout of each call.
-#[doc(hidden)]
 pub const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(10);
 /// librdkafka's back-off before it resends a request. Its jitter shortens this by at most a fifth.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
@@ -41,7 +40,6 @@ const RETRY_AFTER: Duration = Duration::from_millis(500);
 const SENT_ONCE: Duration = Duration::from_millis(350);
 
 /// A transactional producer that has no open transaction.
-#[doc(hidden)]
 pub struct Producer {
     client: ProducerClient,
     found: HashSet<String>,
@@ -108,7 +106,6 @@ impl Producer {
 
 /// An open Kafka transaction. If it is dropped, it blocks readers of its topics until it times out or a
 /// producer with the same id is opened.
-#[doc(hidden)]
 pub struct Transaction {
     producer: Producer,
     sent: usize,

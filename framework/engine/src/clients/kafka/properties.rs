@@ -7,7 +7,6 @@ use rdkafka::types::RDKafkaConfRes;
 use super::ffi;
 
 /// Why librdkafka rejects a property. The value is left out, because it may be a secret.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PropertyError {
     /// There is no property with that name.
@@ -23,7 +22,6 @@ pub enum PropertyError {
 /// # Errors
 ///
 /// Returns a [`PropertyError`] with librdkafka's message.
-#[doc(hidden)]
 pub fn check_property(key: &str, value: &str) -> Result<(), PropertyError> {
     super::keep_openssl_at_exit();
     let Err(error) = ClientConfig::new().set(key, value).create_native_config() else {

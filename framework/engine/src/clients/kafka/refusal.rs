@@ -81,7 +81,6 @@ pub(super) fn of_topic(topic: &str, properties: &Properties) -> String {
 }
 
 /// A Kafka permission that a transactional producer needs.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub enum ProducerPermission<'n> {
     /// The permission to use this `transactional.id`.

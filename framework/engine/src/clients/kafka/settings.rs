@@ -15,7 +15,6 @@ use super::skips::STATISTICS_INTERVAL;
 use crate::model::settings::GroupProtocol;
 
 /// Properties that the framework sets itself; a configuration must not name them.
-#[doc(hidden)]
 pub const FORCED_PROPERTIES: &[&str] = &[
     "group.id",
     "group.instance.id",
@@ -46,7 +45,6 @@ pub(crate) const METADATA_INTERVAL: &str = "topic.metadata.refresh.interval.ms";
 pub(crate) const METADATA_EVERY: Duration = Duration::from_secs(10);
 
 /// The settings from which a Kafka consumer is created.
-#[doc(hidden)]
 #[derive(Clone)]
 pub struct ConsumerSettings {
     /// librdkafka properties, including `bootstrap.servers`. They must have passed

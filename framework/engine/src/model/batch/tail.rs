@@ -29,7 +29,6 @@ impl SliceLead {
 }
 
 /// The end of what a reader has read of a partition.
-#[doc(hidden)]
 pub struct PartitionTail {
     lead: SliceLead,
     /// Holds a copy of the last record, or nothing. Its buffers are reused.

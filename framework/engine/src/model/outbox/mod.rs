@@ -56,7 +56,6 @@ pub struct Columns {
 }
 
 /// The number of rows that a relay has tried to delete in this process, shared by all of its connections.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct RelayDeleteCounter(Arc<AtomicI64>);
 

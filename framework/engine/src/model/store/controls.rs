@@ -146,7 +146,6 @@ pub trait OperatorControls: DeadLetterRangeSource {
 }
 
 /// An estimate of how many event ids a target can store.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct EventIdCapacity {
@@ -159,6 +158,7 @@ pub struct EventIdCapacity {
 }
 
 impl EventIdCapacity {
+    /// Describes a limit with the name of its setting, its size and what is left of it.
     pub fn new(limit: &'static str, total: u64, free: u64) -> Self {
         Self { limit, total, free }
     }

@@ -13,7 +13,6 @@ use tokio::sync::watch;
 use crate::model::record::TopicPartition;
 
 /// The identity of the consumer group member on whose behalf offsets are committed.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupMemberIdentity {
     /// The name of the consumer group.

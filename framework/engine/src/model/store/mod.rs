@@ -61,16 +61,14 @@ pub(crate) use stored_state::StoredState;
 mod mark;
 pub use mark::Mark;
 pub(crate) mod built_in;
-pub mod claim_rules;
+pub(crate) mod claim_rules;
 pub(crate) mod controls;
 pub(crate) mod copies;
-#[doc(hidden)]
 pub(crate) mod events;
 pub(crate) mod halts;
 pub(crate) mod leader_epochs;
 pub(crate) mod membership;
-pub mod operator_rules;
-#[doc(hidden)]
+pub(crate) mod operator_rules;
 pub(crate) mod other_groups;
 pub(crate) mod overrides;
 pub(crate) mod pauses;

@@ -107,7 +107,6 @@ pub struct StoreCheckReport {
 
 /// Why the offsets table as a whole cannot be used. It is displayed without the name of the table, for output
 /// that already shows the name.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum OffsetsTableProblem {
@@ -147,7 +146,6 @@ impl fmt::Display for OffsetsTableProblem {
 }
 
 /// A store's checks, and the cause if their only problem is an [`OffsetsTableProblem`].
-#[doc(hidden)]
 pub type StoreCheckWithCause = (StoreCheckReport, Option<OffsetsTableProblem>);
 
 /// Why an operator command did nothing.
@@ -310,14 +308,12 @@ pub(crate) fn waiting_at(offset: i64) -> String {
 }
 
 /// Whether a blocked partition is retrying the record at its stored offset. An operator may skip that record.
-#[doc(hidden)]
 pub fn waits_at_record(row: &LockedRow, state_reason: Option<&str>) -> bool {
     row.stored_state() == Some(StoredState::Blocked)
         && state_reason.is_some_and(|reason| reason.starts_with(&waiting_at(row.offset)))
 }
 
 /// Like [`skipped`], but also accepts a blocked partition that [waits at a record](waits_at_record).
-#[doc(hidden)]
 pub fn skipped_record(
     place: &TopicPartition,
     expect: i64,
@@ -357,7 +353,6 @@ pub fn other_log(topic: &str) -> String {
 
 /// Returns whether a stored offset is known to belong to another Kafka cluster, so that an operator cannot
 /// keep it. `current` is empty if the brokers report no cluster id.
-#[doc(hidden)]
 pub fn is_other_cluster(stored: Option<&str>, current: &str) -> bool {
     !current.is_empty() && stored.is_some_and(|stored| !super::is_same_cluster(stored, current))
 }

@@ -9,6 +9,7 @@ use crate::model::error::Failure;
 /// Another consumer group that has written one of our topics to one of our targets.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
+#[allow(missing_docs)]
 pub struct OtherGroup {
     pub group: String,
     pub topic: Arc<str>,

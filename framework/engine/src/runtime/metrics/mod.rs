@@ -1,12 +1,6 @@
 //! The metrics of sinks and relays.
 //!
-//! Counters and histograms go through the `metrics` facade, so an embedding program can record them as it
-//! likes. The series of partitions and sinks do not, because the facade cannot remove a series. A partition
-//! that has moved to another process must disappear at once, or sums across processes would be wrong.
-//!
-//! Those series are read as a snapshot from [`LiveMetricsSource`]. [`render`] and [`render_sinks`] format
-//! them as text, to be appended to the output of a Prometheus exporter. Alternatively,
-//! [`SinkTask::record_gauges`](crate::SinkTask::record_gauges) sends them through the facade too.
+//! [`crate::metrics`] describes what users see of it.
 //!
 //! Invariant: every metric that is emitted is in [`LIST`] or [`RELAY_METRICS`]. A test of the command
 //! compares a scrape with them.
@@ -34,7 +28,6 @@ pub fn buckets() -> impl Iterator<Item = (&'static str, &'static [f64])> {
 }
 
 /// Returns all metrics, grouped by subject.
-#[doc(hidden)]
 pub fn catalog() -> [(&'static str, Vec<Metric>); 4] {
     [
         ("Sinks", sinks::listed()),

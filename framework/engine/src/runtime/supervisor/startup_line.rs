@@ -7,7 +7,6 @@ use crate::model::settings::OnBadRecord;
 const RECREATED: &str = "a topic that is deleted and created again, since these brokers send no topic ids";
 
 /// Whether the brokers report topic ids.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TopicIdSupport {
     /// The brokers report the id of every existing topic.
@@ -18,7 +17,6 @@ pub enum TopicIdSupport {
 }
 
 /// The guarantee of a sink, as `check` prints it.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct DeliveryGuarantee<'p> {
     /// The sink's name.

@@ -115,7 +115,6 @@ pub(super) async fn would_duplicate(
 }
 
 /// Keeps the writers of a sink from writing to a table that was swapped for that of another group.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct SwapGuard {
     group: Arc<str>,

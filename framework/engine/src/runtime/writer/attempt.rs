@@ -37,7 +37,7 @@ pub(super) const LONG_ENCODE: Duration = Duration::from_secs(1);
 pub type ConfigSource<C> = Arc<dyn Fn() -> Result<C, Failure> + Send + Sync>;
 
 /// A database session, and the sink that was opened on it.
-#[doc(hidden)]
+#[allow(missing_docs)]
 pub struct SinkConnection {
     pub session: ErasedHandle,
     pub sink: OpenedSink,
@@ -46,7 +46,6 @@ pub struct SinkConnection {
 /// An open sink, with the topics that it was opened for and a number that distinguishes it from earlier
 /// instances.
 #[derive(Clone)]
-#[doc(hidden)]
 pub struct OpenedSink {
     pub sink: Arc<dyn OpenSink>,
     pub topics: Arc<BTreeSet<String>>,
@@ -125,7 +124,7 @@ impl OpenedSink {
 }
 
 /// Everything that one transaction needs, except for the connection.
-#[doc(hidden)]
+#[allow(missing_docs)]
 pub struct WriteAttempt {
     pub store: Arc<ErasedStore>,
     pub config: ErasedConfig,
@@ -152,7 +151,7 @@ pub struct WriteAttempt {
 }
 
 /// The result of [`WriteAttempt::run`].
-#[doc(hidden)]
+#[allow(missing_docs)]
 pub struct EndedAttempt {
     pub attempt: WriteAttempt,
     /// The connection, if the next attempt can use it.

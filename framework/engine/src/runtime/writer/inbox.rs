@@ -23,7 +23,6 @@ const LOOKUP_FIRST_BATCHES: u32 = 8;
 const ROUNDS: usize = 8;
 
 /// The deduplication settings and state that the writers of a sink share.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct DedupeState {
     pub(super) dedupe: DedupeOptions,

@@ -35,7 +35,6 @@ pub const REPLAYED: &str = "replayed";
 pub const DISCARDED: &str = "discarded";
 
 /// The kind of the event that records a deletion. Its old and new offsets enclose the deleted dead letters.
-#[doc(hidden)]
 pub const DEAD_LETTERS_DELETED: &str = EventKind::DeadLettersDeleted.name();
 
 /// Every offset of a partition.

@@ -7,7 +7,6 @@
 mod entries;
 mod guarded_reset;
 mod kafka;
-#[doc(hidden)]
 pub mod observer;
 
 use std::collections::HashMap;

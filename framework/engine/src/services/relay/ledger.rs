@@ -14,7 +14,6 @@ use super::Event;
 use crate::{Failure, Record, SinkError, command_hints};
 
 /// The settings with which a ledger topic is created.
-#[doc(hidden)]
 pub const LEDGER_SETTINGS: [(&str, &str); 3] =
     [("cleanup.policy", "delete"), ("retention.ms", "604800000"), ("retention.bytes", "-1")];
 

@@ -85,13 +85,11 @@ type OutboxConnection<S, K> = Option<(<S as Store>::Session, K)>;
 
 /// Returns the `transactional.id` of the relay with this group. It depends only on the group, so that a new
 /// process fences its predecessor.
-#[doc(hidden)]
 pub fn transactional_id(group: &str) -> String {
     format!("{group}-0")
 }
 
 /// Describes the relay's delivery guarantee, as `oncesink run` and `oncesink check` print it.
-#[doc(hidden)]
 pub fn promise(relay: &RelaySection, table: &str) -> String {
     let name = &relay.outbox.relay;
     let bad = match relay.on_bad_event {

@@ -21,7 +21,6 @@ use crate::dialect::tokens::is_name_char;
 use crate::map::merge::MergeRules;
 
 /// The SQL expression of one column, ready to be placed in a statement.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ColumnExpression {
     /// The index of the column that stores the result.

@@ -193,7 +193,6 @@ impl ConsumerQueue {
 
 /// The reading end of a writer's queue, owned by the writer's thread. Dropping it notifies the consumer
 /// thread, which closes its client only after all these queues are gone.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct WriterQueueReader {
     // The drop order matters: first the event, then the queue, and the consumer thread is notified last.
@@ -335,7 +334,6 @@ impl WriterQueueReader {
 
 /// Wakes the writer that owns a [`WriterQueueReader`]. It keeps the descriptor open, so that the descriptor
 /// stays valid while it is registered with a reactor.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct WriterWaker(Arc<WakePipe>);
 

@@ -17,7 +17,6 @@ use crate::model::batch::SliceBuilder;
 use crate::model::record::TopicPartition;
 
 /// One item from a writer's queue.
-#[doc(hidden)]
 #[derive(Debug)]
 pub enum QueueItem<'q> {
     /// A record.
@@ -169,7 +168,6 @@ pub(super) unsafe fn text(words: *const c_char) -> String {
 }
 
 /// A record in librdkafka's own memory.
-#[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct RawRecord<'q> {
     message: &'q native::rd_kafka_message_t,
@@ -297,7 +295,6 @@ unsafe fn bytes<'q>(start: *const std::ffi::c_void, length: usize) -> Option<&'q
 }
 
 /// An iterator over the names and values of a record's headers.
-#[doc(hidden)]
 pub struct RawHeaders<'q> {
     headers: *mut native::rd_kafka_headers_t,
     next: usize,

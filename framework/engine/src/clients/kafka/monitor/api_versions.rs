@@ -30,7 +30,6 @@ const FOR_RECORDS: [(i16, &str); 3] = [(22, "InitProducerId"), (24, "AddPartitio
 const FOR_OFFSETS: [(i16, &str); 2] = [(25, "AddOffsetsToTxn"), (28, "TxnOffsetCommit")];
 
 /// What is written in Kafka transactions.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TransactionContents {
@@ -63,7 +62,6 @@ impl Monitor {
     ///
     /// # Errors
     /// These methods fail if the brokers do not answer or deny access.
-    #[doc(hidden)]
     pub async fn unsupported_transactions(
         &self,
         kind: TransactionContents,

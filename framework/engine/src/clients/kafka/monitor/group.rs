@@ -17,7 +17,6 @@ use crate::util::spelling::nearest;
 const ASSIGNOR: &str = "cooperative-sticky";
 
 /// A member of a consumer group, with its assigned partitions.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MemberAssignment {
     /// The member's `client.id`.

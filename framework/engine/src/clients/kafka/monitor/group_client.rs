@@ -41,7 +41,6 @@ impl super::Monitor {
     ///
     /// # Errors
     /// Returns a message if the brokers do not answer or refuse the request.
-    #[doc(hidden)]
     pub async fn committed(
         &self,
         group: &str,

@@ -21,7 +21,6 @@ const PIECE_BYTES: usize = 1 << 20;
 const PIECE_RECORDS: usize = 10_000;
 
 /// Reads one partition with a client of its own.
-#[doc(hidden)]
 pub struct LogReader {
     reader: Arc<PartitionReader>,
     place: TopicPartition,
@@ -37,7 +36,6 @@ impl Monitor {
     }
 
     /// Returns a reader of committed records that fetches further ahead, for reading whole topics.
-    #[doc(hidden)]
     pub fn bulk_log_reader(&self, group: &str, place: &TopicPartition) -> Result<LogReader, ClientError> {
         // The next partition is fetched only after the broker has answered the empty fetch at the end of this
         // one.
@@ -49,7 +47,6 @@ impl Monitor {
     }
 
     /// Returns a reader that also receives the records of aborted and open transactions.
-    #[doc(hidden)]
     pub fn uncommitted_log_reader(
         &self,
         group: &str,

@@ -11,7 +11,6 @@ use crate::clients::kafka::{ErrorCode, GroupProgress, TAKEN};
 use crate::model::record::TopicPartition;
 
 /// A member of a consumer group. A process that was killed remains a member until its session times out.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct GroupMember {
@@ -28,7 +27,6 @@ pub struct GroupMember {
 }
 
 /// The members of a consumer group, under either group protocol.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct GroupMembers {
@@ -50,7 +48,6 @@ impl Monitor {
     ///
     /// # Errors
     /// The group's coordinator does not answer, or we may not describe the group.
-    #[doc(hidden)]
     pub async fn group_offsets(
         &self,
         group: &str,
@@ -64,7 +61,6 @@ impl Monitor {
     ///
     /// # Errors
     /// The group's coordinator does not answer, or we may not describe the group.
-    #[doc(hidden)]
     pub async fn group_progress(
         &self,
         group: &str,
@@ -77,7 +73,6 @@ impl Monitor {
     ///
     /// # Errors
     /// The group's coordinator does not answer, or we may not describe the group.
-    #[doc(hidden)]
     pub async fn successor(
         &self,
         group: &str,
@@ -103,7 +98,6 @@ impl Monitor {
     ///
     /// # Errors
     /// The group's coordinator does not answer, or we may not describe the group.
-    #[doc(hidden)]
     pub async fn group_members(&self, group: &str) -> Result<GroupMembers, MonitorError> {
         self.describe_members(group, |_| false).await
     }

@@ -15,7 +15,6 @@ use crate::model::record::TopicPartition;
 const UNAVAILABLE_MAX: Duration = Duration::from_secs(30);
 
 /// The start and end offsets of a partition.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PartitionBounds {
     /// The first offset that the broker still has.

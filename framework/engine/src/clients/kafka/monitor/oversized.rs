@@ -17,7 +17,6 @@ use crate::model::record::TopicPartition;
 const LOOK_MAX: Duration = Duration::from_secs(5);
 
 /// The size of a fetch response that the client rejected, and the limit that it exceeded.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OversizedResponse {
     /// The size of the response in bytes.

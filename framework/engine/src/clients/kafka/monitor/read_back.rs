@@ -71,7 +71,6 @@ impl Monitor {
     ///
     /// # Errors
     /// Fails if the brokers do not answer.
-    #[doc(hidden)]
     pub async fn may_read(&self, group: &str, topic: &str) -> Result<bool, MonitorError> {
         let place = TopicPartition::new(topic, 0);
         let ends = self.ends(std::slice::from_ref(&place)).await?.pop();

@@ -29,7 +29,6 @@ const SMALL_FETCHES: [(&str, &str); 5] = [
 const DENIED_PAUSE: Duration = Duration::from_secs(300);
 
 /// What a consumer finds at an offset.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum NextRecord {
@@ -42,7 +41,6 @@ pub enum NextRecord {
 }
 
 /// A consumer that looks up the next record of partitions. It is meant to be kept between lookups.
-#[doc(hidden)]
 pub struct RecordTimeReader {
     reader: PartitionReader,
     /// When each topic was last read.
@@ -57,7 +55,6 @@ impl Monitor {
     ///
     /// # Errors
     /// Fails if librdkafka rejects the properties.
-    #[doc(hidden)]
     pub fn record_times(
         &self,
         group: &str,

@@ -51,7 +51,6 @@ impl Monitor {
     ///
     /// # Errors
     /// Fails like [`first_records`](Self::first_records).
-    #[doc(hidden)]
     pub async fn first_records_and_failed_batch(
         &self,
         group: &str,

@@ -11,7 +11,6 @@ use crate::clients::kafka::{ErrorCode, refusal};
 use crate::model::topics::Topics;
 
 /// A topic's name and its metadata.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TopicFacts {
     /// The sink's name.
@@ -21,7 +20,6 @@ pub struct TopicFacts {
 }
 
 /// Whether a topic exists, according to the brokers.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TopicState {
     /// The topic exists.
@@ -54,7 +52,6 @@ impl Monitor {
     ///
     /// # Errors
     /// Fails if the brokers do not answer.
-    #[doc(hidden)]
     pub async fn visible_topics(&self, names: &[Arc<str>]) -> Result<Vec<TopicFacts>, MonitorError> {
         self.describe_topics(names.to_vec(), IncludeAuthorizedOperations::Skip).await
     }

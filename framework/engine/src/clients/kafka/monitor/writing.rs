@@ -14,7 +14,6 @@ use crate::clients::kafka::login::{self, AuthenticatedClient};
 use crate::clients::kafka::producer::TRANSACTION_TIMEOUT;
 
 /// Whether a topic can be written to.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TopicWritability {
     /// The topic exists, and we may write to it.
@@ -33,7 +32,6 @@ pub enum TopicWritability {
 }
 
 /// The brokers' response to a producer that initializes a `transactional.id`.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TransactionalIdResponse {
     /// The producer got the id.
@@ -77,7 +75,6 @@ impl Monitor {
     }
 
     /// Returns whether a topic is compacted, or `None` if we may not read its configuration.
-    #[doc(hidden)]
     pub async fn is_compacted(&self, topic: &str) -> Result<Option<bool>, MonitorError> {
         let name = topic.to_owned();
         let policy = self.ask(move |client| ffi::topic_setting(client, &name, &[c"cleanup.policy"], TIMEOUT));
@@ -86,7 +83,6 @@ impl Monitor {
 
     /// Returns whether the brokers replace the timestamps of a topic's records, or `None` if we may not read
     /// its configuration.
-    #[doc(hidden)]
     pub async fn has_append_times(&self, topic: &str) -> Result<Option<bool>, MonitorError> {
         let name = topic.to_owned();
         let kind =

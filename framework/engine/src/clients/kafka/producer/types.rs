@@ -23,7 +23,6 @@ pub struct OutgoingRecord<'r> {
 }
 
 /// An offset that commits with a transaction.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupOffset {
     /// The partition.
@@ -35,7 +34,6 @@ pub struct GroupOffset {
 }
 
 /// The outcome of committing a Kafka transaction.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CommitOutcome {
     /// All its records are in the log, and become readable a moment later.
@@ -49,7 +47,6 @@ pub enum CommitOutcome {
 }
 
 /// The error of a producer call.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct ProducerError {

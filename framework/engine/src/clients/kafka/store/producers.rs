@@ -20,7 +20,6 @@ use crate::clients::kafka::{Monitor, MonitorError, PropertySource};
 use crate::{Class, Failure, TopicPartition};
 
 /// Returns the prefix of every `transactional.id` that a sink with this group uses.
-#[doc(hidden)]
 pub fn transactional_prefix(group: &str) -> String {
     format!("oncesink-{group}-")
 }

@@ -13,13 +13,11 @@ use crate::{Class, Failure, TopicPartition};
 const LETTER_OVERHEAD: usize = 512;
 
 /// Returns the name of a sink's dead-letter topic.
-#[doc(hidden)]
 pub fn dead_letter_topic(sink: &str) -> String {
     format!("{sink}.dead-letters")
 }
 
 /// Splits a sink's [target](crate::Sink::target) into its comma-separated topic names.
-#[doc(hidden)]
 pub fn target_topics(target: &str) -> impl Iterator<Item = &str> {
     target.split(',').map(str::trim)
 }

@@ -25,6 +25,7 @@ const ID_PREFIX: &str = " (id ";
 /// What an event says, apart from its partition and its offsets. [`EventKind`] describes each kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
+#[allow(missing_docs)]
 pub enum Event {
     /// An event whose reason has no structure, or has lost it because somebody edited it.
     Plain(EventKind, String),
