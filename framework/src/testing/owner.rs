@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use oncesink_engine::config::OnBadRecord;
+use oncesink_engine::internal::SuspectedCause;
 use oncesink_engine::internal::attempt::{
     CommitGate, EndedAttempt, ErasedConnector, PhaseDurations, SinkConnection, TransactionOutcome,
     WriteAttempt,
@@ -238,8 +239,11 @@ impl<S: Store> SimulatedOwner<S> {
                         todo.push_front(parts);
                     }
                 }
+                // A fault of a custom sink, such as a panic, stops its partition in production.
                 TransactionOutcome::RolledBack(failure)
-                    if is_retryable(failure.class) && began.elapsed() < RETRY_TIMEOUT =>
+                    if is_retryable(failure.class)
+                        && failure.suspected_cause() != Some(SuspectedCause::SinkFailed)
+                        && began.elapsed() < RETRY_TIMEOUT =>
                 {
                     self.reread = failure.class == Class::StaleCatalog;
                     // Without jitter, transactions that have conflicted would do so again.

@@ -398,6 +398,7 @@ async fn invalid_target_is_reported_once_without_blaming_the_connector() {
     assert!(report.not_begun.is_some_and(|reason| reason.contains(".config(..)")));
 }
 
+/// The message is that of a running sink, because the kit supervises the calls in the same way.
 #[tokio::test(flavor = "multi_thread")]
 async fn connector_panic_fails_only_the_current_scenario() {
     let report = kit(StoreBug::None)
@@ -408,7 +409,7 @@ async fn connector_panic_fails_only_the_current_scenario() {
 
     let failed = report.failed();
     assert!(
-        matches!(failed.as_slice(), [(Scenario::Extremes, finding)] if finding.seen.contains("cannot count that far"))
+        matches!(failed.as_slice(), [(Scenario::Extremes, finding)] if finding.seen.contains(r#"the connector "numbers" panicked"#))
     );
     assert_eq!(report.lines.len(), 3);
 }

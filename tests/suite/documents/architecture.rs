@@ -105,6 +105,38 @@ fn test_index_lists_exactly_the_faults_of_the_torture_program() {
     assert_eq!(documented, known);
 }
 
+/// An internal item is exported only from `internal`. A member has no path of its own, and an exported macro
+/// is always at the root of its crate.
+#[test]
+fn only_internal_modules_members_and_macros_are_hidden() {
+    fn check(folder: &Path, hidden: &mut usize) {
+        for entry in fs::read_dir(folder).expect("a folder of the tree") {
+            let path = entry.expect("an entry").path();
+            if path.is_dir() {
+                check(&path, hidden);
+            } else if path.extension().is_some_and(|extension| extension == "rs") {
+                let text = fs::read_to_string(&path).expect("a source");
+                for after in text.split("\n#[doc(hidden)]\n").skip(1) {
+                    let item = after.lines().find(|line| !line.starts_with("#[")).unwrap_or_default();
+                    let allowed = ["pub mod internal;", "impl", "macro_rules!"];
+                    assert!(
+                        allowed.iter().any(|start| item.starts_with(start)),
+                        "{}: {item}",
+                        path.display()
+                    );
+                    *hidden += 1;
+                }
+            }
+        }
+    }
+
+    let mut hidden = 0;
+    for folder in ["framework", "connectors"] {
+        check(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder), &mut hidden);
+    }
+    assert!(hidden > 0);
+}
+
 /// A new database should need only a folder in `connectors/` and an entry in the registry.
 #[test]
 fn engine_does_not_name_any_database() {
