@@ -102,7 +102,7 @@ async fn search_once(fixture: &Fixture, values: &[String]) -> (Vec<(i64, Reason)
 async fn one_percent_of_rejected_inserts_take_at_most_one_statement_for_five_rows_on_mysql() {
     let scattered = [3, 64, 71, 230, 349, 350, 598, 777, 902, 999];
     let burst = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9];
-    let with_generated_id = TABLES.replace("t (id int PRIMARY KEY", "t (s serial PRIMARY KEY, id int");
+    let with_generated_id = TABLES.replace(" t (id int PRIMARY KEY", " t (s serial PRIMARY KEY, id int");
 
     for (tables, offsets) in [(TABLES, scattered), (TABLES, burst), (with_generated_id.as_str(), scattered)] {
         for (reason, n, parent) in [(Reason::Check, -1, 0), (Reason::ForeignKey, 0, 1)] {
@@ -179,7 +179,7 @@ async fn rows_stay_single_if_a_trigger_or_a_generated_id_could_notice_a_group_on
 /// The time of a statement is the same for all its rows, so these rows conflict only within a group.
 #[tokio::test]
 async fn a_batch_commits_if_only_its_groups_fail_on_mysql() {
-    let table = "CREATE TABLE t (id int PRIMARY KEY, at datetime(6) DEFAULT NOW(6) UNIQUE)";
+    let table = "CREATE TABLE t (id int PRIMARY KEY, at timestamp(6) DEFAULT NOW(6) UNIQUE)";
     let fixture = Fixture::new("only_groups", table).await;
     let values = Vec::from_iter((0..30).map(|id| format!(r#"{{"id":{id}}}"#)));
 

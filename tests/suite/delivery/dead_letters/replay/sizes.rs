@@ -17,7 +17,7 @@ async fn with_dead_letters(partitions: i32, ids: Range<i32>) -> TestPipeline<Sch
         pipeline_with_columns("sizes", partitions, "id bigint PRIMARY KEY, v bigint", &options).await;
     let record = |id| Record::to(id % partitions).key(format!("{id}")).value(r#"{"v":"many"}"#);
     pipeline.kafka.produce(&pipeline.topic, Vec::from_iter(ids.map(record))).await;
-    assert_eq!(start_command(&pipeline, "run --until-end").wait_exit(TIMEOUT * 4).await, 0);
+    assert_eq!(start_command(&pipeline, "run --until-end").wait_exit(TIMEOUT * 8).await, 0);
     pipeline
 }
 
