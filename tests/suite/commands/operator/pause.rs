@@ -139,6 +139,10 @@ async fn a_pause_does_not_hide_a_stop<P: TestDatabase>() {
         assert!(!status.contains("resume @/1"), "one command ends the whole pause: {status}");
     }
 
+    let refusal = command(&pipeline, "skip @/1 --expect 0 --reason junk").await;
+    assert!(!refusal.err.contains("has not stopped"), "{}", refusal.err);
+    refusal.assert_failure(1, "resume the partition, let the sink stop at that record again");
+
     output(&pipeline, "reset @/1 --to 1 --reason skipping").await;
     let status = output(&pipeline, "status").await;
     assert!(status.contains("second") && !status.contains("stopped"), "{status}");

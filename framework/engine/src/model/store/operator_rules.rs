@@ -288,10 +288,17 @@ pub fn expected(place: &TopicPartition, expect: i64, stands: i64) -> Result<(), 
 /// which is that of the skipped record.
 ///
 /// # Errors
-/// Refuses the command if the partition is at another offset or has not stopped at a bad record, because the
-/// next record may then be a good one.
+/// Refuses the command if the partition is at another offset, is paused or has not stopped at a bad record,
+/// because the next record may then be a good one.
 pub fn skipped(place: &TopicPartition, expect: i64, row: &LockedRow) -> Result<OffsetMove, CommandError> {
     expected(place, expect, row.offset)?;
+    if row.stored_state() == Some(StoredState::Paused) {
+        return Err(CommandError::Refused(format!(
+            "{place} is paused at offset {expect}; nothing was changed. If status shows that it had stopped \
+             at a bad record, resume the partition, let the sink stop at that record again, and repeat this \
+             command. Otherwise, follow the advice of status"
+        )));
+    }
     if row.stored_state() != Some(StoredState::Stopped) {
         return Err(CommandError::Refused(format!(
             "{place} has not stopped at a bad record: it is {}, at offset {expect}; nothing was changed",
