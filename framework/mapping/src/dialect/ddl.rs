@@ -33,6 +33,8 @@ pub struct DdlForms {
     pub converts_to_json: bool,
     /// Whether that SQL turns the 32-bit float 0.1 into the 64-bit float 0.1, and not into 0.10000000149.
     pub widens_floats: bool,
+    /// Whether the type of a column can be changed without replacing the column.
+    pub(crate) changes_types_in_place: bool,
     /// The maximum number of columns in a table.
     pub columns_max: usize,
     /// The maximum number of columns in a key.
@@ -56,6 +58,7 @@ impl DdlForms {
         widening_caveat: None,
         converts_to_json: false,
         widens_floats: false,
+        changes_types_in_place: true,
         columns_max: usize::MAX,
         key_columns_max: usize::MAX,
         epoch_conversion: None,

@@ -38,6 +38,7 @@ pub static SQLITE: SqlDialect = SqlDialect {
         widening_statement,
         widening_caveat: Some(super::ddl::LOSES_ATTRIBUTES),
         converts_to_json: true,
+        changes_types_in_place: false,
         columns_max: 2000,
         epoch_conversion: Some(super::epoch_columns::sqlite),
         ..DdlForms::STANDARD

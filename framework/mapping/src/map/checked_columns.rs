@@ -160,15 +160,48 @@ impl<T: Table> Mapping<T> {
                 "a 64-bit float holds its numbers, but that would change the digits of this one",
                 format!("To store the nearest float, set as = \"number\" and round = true in {entry}"),
             ),
-            GuessLoss::Offset => (
-                "it holds local times, but this time has an offset",
-                "To convert them to local times, set the option zone to the time zone of the other values"
-                    .to_owned(),
+            GuessLoss::Offset => ("it holds local times, but this time has an offset", self.zone_advice()),
+        };
+
+        let replacement = match self.table.dialect() {
+            Some(dialect) if !dialect.ddl.changes_types_in_place => format!(
+                " {} cannot change a column's type in place, so rename the column, add a new one and copy the \
+                 values, or recreate the table.",
+                dialect.name
             ),
+            _ => String::new(),
         };
         format!(
             "init has guessed that {cause}. To keep such values as they are, give the column the type \
-             {text_type}. {acceptance}"
+             {text_type}.{replacement} {acceptance}"
+        )
+    }
+
+    /// Returns the advice to set `zone`, with its cost for the columns that store instants in UTC without it.
+    fn zone_advice(&self) -> String {
+        let advice =
+            "To convert them to local times, set the option zone to the time zone of the other values";
+
+        // The time zone of a session takes precedence over the option.
+        let is_shifted = |column: &usize| {
+            let converter = &self.converters[*column];
+            converter.class == Class::WallTime
+                && converter.form.zone.is_none()
+                && self.sources[*column].is_some()
+                && !self.guessed_columns.contains(column)
+        };
+        let columns = self.table.columns();
+        let shifted = Vec::from_iter(
+            (0..self.converters.len()).filter(is_shifted).map(|column| columns[column].name.as_str()),
+        );
+        if shifted.is_empty() {
+            return advice.to_owned();
+        }
+
+        format!(
+            "{advice}, but only if these columns may change too: {}. They store values with an offset in UTC, \
+             and zone would store later ones as local times, without converting the existing rows",
+            shifted.join(", ")
         )
     }
 

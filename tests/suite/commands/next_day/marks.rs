@@ -161,6 +161,34 @@ async fn only_marked_columns_reject_what_they_would_change<H: TestDatabase>() {
 }
 
 #[tokio::test]
+async fn advice_names_the_columns_that_zone_shifts_and_the_limit_of_sqlite() {
+    for (kind, others, cost) in [
+        ("mysql", ", sent datetime, paid datetime", Some("sent, paid")),
+        ("mysql", ", n bigint", None),
+        ("sqlite", ", sent datetime", Some("sent")),
+    ] {
+        let folder = Folder::new();
+        folder
+            .write("oncesink.toml", configuration(kind, "['t']", &format!("table = {{ {MARKS} }}")))
+            .write("oncesink.sql", format!("CREATE TABLE t (seen datetime{others})"))
+            .write("records.jsonl", r#"{"seen":"2026-01-05T10:00:00+02:00"}"#);
+        let test = "oncesink test --records records.jsonl --print 2>&1";
+        let message = folder.assert_output(test, 0, "set the option zone").await;
+
+        let (harmless, zone) = message.split_once("set the option zone").expect(&message);
+        assert!(harmless.contains("give the column the type"), "{message}");
+        assert_eq!(
+            harmless.contains("cannot change a column's type in place"),
+            kind == "sqlite",
+            "{message}"
+        );
+
+        let named = zone.split_once("may change too: ").and_then(|(_, rest)| rest.split('.').next());
+        assert_eq!(named, cost, "{message}");
+    }
+}
+
+#[tokio::test]
 async fn marks_cover_every_format_and_source_without_a_schema() {
     let envelope = |field: &str| {
         let schema =
