@@ -140,10 +140,14 @@ impl CsvFormat {
     /// Writes an object for one line, and an array for any other number of lines. If the configuration
     /// `skips` some records by their value, a header is written like any line; see
     /// [`CsvFormat::refuse_header`]. A line may lack its last `optional` values.
+    ///
+    /// With `marks_blank_lines`, a blank line that is not empty becomes `null` in the array, so that it keeps
+    /// its index. If such a line is the whole text, `has_key_or_header` decides whether it is data.
     pub(super) fn json(
         &self,
         text: &str,
-        has_key: bool,
+        has_key_or_header: impl FnOnce() -> bool,
+        marks_blank_lines: bool,
         skips: bool,
         optional: usize,
         out: &mut JsonWriter<'_>,
@@ -151,24 +155,35 @@ impl CsvFormat {
         out.begin(text.len(), self.fields.iter().map(String::len).sum());
         // Spreadsheets begin a file with a byte order mark.
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-        let mut rest = self.skip_blank_lines(text);
+        let (mut blank_lines, mut rest) = self.count_blank_lines(text);
         if rest.is_empty() && self.fields.len() > 1 {
-            // Beside a key, the line `,,` says that all fields of that key are null.
-            rest = text.trim_matches(LINE_ENDS);
-            if !has_key || rest.is_empty() || rest.contains(LINE_ENDS) {
+            // If a key or a header identifies a row, the line `,,` says that all its fields are null.
+            if blank_lines != 1 || !has_key_or_header() {
                 out.raw("[]");
                 return out.check();
             }
+            (blank_lines, rest) = (0, text.trim_matches(LINE_ENDS));
         }
 
-        let mut separator = "[";
-        for nth in 1_usize.. {
+        let (mut separator, mut nth) = ("[", 0_usize);
+        loop {
+            let marks = if marks_blank_lines { blank_lines } else { 0 };
+            for _ in 0..marks {
+                out.raw(std::mem::replace(&mut separator, ","));
+                out.raw("null");
+            }
+            // Even an empty text has one line here, which is a null for a single field.
+            if nth > 0 && rest.is_empty() {
+                break;
+            }
+
+            nth += blank_lines + 1;
             let line = self.line(&mut rest).and_then(|line| self.checked(line, skips, optional));
             let line =
                 line.map_err(|why| RecordError::invalid_record(format_args!("row {nth} of the CSV {why}")))?;
-            rest = self.skip_blank_lines(rest);
+            (blank_lines, rest) = self.count_blank_lines(rest);
             match line {
-                Some(line) if nth == 1 && rest.is_empty() => {
+                Some(line) if nth == 1 && blank_lines == 0 && rest.is_empty() => {
                     self.object(&line, out);
                     return out.check();
                 }
@@ -178,9 +193,6 @@ impl CsvFormat {
                     out.check()?;
                 }
                 None => {}
-            }
-            if rest.is_empty() {
-                break;
             }
         }
         out.raw(if separator == "[" { "[]" } else { "]" });
@@ -231,6 +243,13 @@ impl CsvFormat {
             Some(data) => &text[text[..data].rfind(LINE_ENDS).map_or(0, |end| end + 1)..],
             None => "",
         }
+    }
+
+    /// Returns how many of the blank lines that begin a text are not empty, and the text after them.
+    fn count_blank_lines<'t>(&self, text: &'t str) -> (usize, &'t str) {
+        let rest = self.skip_blank_lines(text);
+        let skipped = &text[..text.len() - rest.len()];
+        (skipped.split(LINE_ENDS).filter(|line| !line.is_empty()).count(), rest)
     }
 
     fn line<'t>(&self, rest: &mut &'t str) -> Result<CsvLine<'t>, String> {
@@ -378,7 +397,7 @@ mod tests {
         let arena = RecordArena::default();
         let (csv, mut out) =
             (CsvFormat::new(vec!["id".into(), "note".into()], Some(delimiter))?, JsonWriter::new(&arena));
-        csv.json(text, false, false, 0, &mut out)
+        csv.json(text, || false, false, false, 0, &mut out)
             .map_err(|error| format!("{}: {error}", error.reason.code()))?;
         Ok(serde_json::from_str(out.since(0).unwrap()).unwrap())
     }
@@ -398,6 +417,7 @@ mod tests {
                 "1,a\n2;b",
                 "row 2 of the CSV has 1 of the 2 values listed in fields; delimiter = \";\" would fit",
             ),
+            (",\n\n1", "row 2 of the CSV has 1 of the 2 values"),
             ("1,a,", "more values than the 2"),
             ("1,\"a", "a quote that is not closed in value 2"),
             ("1,\"a\\\"b\"", "after the closing quote of value 2"),
@@ -427,7 +447,7 @@ mod tests {
 
         for (text, is_accepted) in [("1", true), ("1;a", false)] {
             assert_eq!(
-                csv.json(text, false, false, 1, &mut JsonWriter::new(&arena)).is_ok(),
+                csv.json(text, || false, false, false, 1, &mut JsonWriter::new(&arena)).is_ok(),
                 is_accepted,
                 "{text:?}"
             );

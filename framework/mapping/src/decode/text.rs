@@ -34,6 +34,8 @@ pub(crate) struct TextDecoder<'t> {
     pub(crate) skips_by_value: bool,
     /// The number of values that may be absent at the end of a CSV line.
     pub(crate) optional_values: usize,
+    /// The lines of CSV are routed separately, so a blank line leaves a `null` that keeps its index.
+    pub(crate) marks_blank_lines: bool,
 }
 
 impl TextDecoder<'_> {
@@ -85,18 +87,25 @@ impl TextDecoder<'_> {
         let text = json::utf8(bytes)
             .map_err(|error| error.with_suffix("; configure the producer to write UTF-8"))?;
         let out = &mut decoder.registry.out;
+
+        // Such a record means something even without data. It may be meant as a delete, or may carry the ID
+        // of an event.
+        let has_key_or_header = || record.key().is_some() || record.headers().iter().next().is_some();
         match self.format {
-            // Such a record may be meant as a delete, or may carry the ID of an event.
-            TextFormat::Csv(csv)
-                if csv.has_only_empty_lines(text)
-                    && (record.key().is_some() || record.headers().iter().next().is_some()) =>
-            {
+            TextFormat::Csv(csv) if csv.has_only_empty_lines(text) && has_key_or_header() => {
                 Err(RecordError::invalid_record(
                     "the CSV is empty, but the record has a key or a header; to delete a row, send a tombstone",
                 ))
             }
             TextFormat::Csv(csv) => csv
-                .json(text, record.key().is_some(), self.skips_by_value, self.optional_values, out)
+                .json(
+                    text,
+                    has_key_or_header,
+                    self.marks_blank_lines,
+                    self.skips_by_value,
+                    self.optional_values,
+                    out,
+                )
                 .and_then(|()| out.keep_since(0)),
             TextFormat::Whole => Ok(out.arena.json(Value::Text(text))),
         }

@@ -258,6 +258,11 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         for (nth, node) in values.into_iter().enumerate() {
+            // A blank line of CSV has an index, but no row. A record with a schema is not CSV.
+            if node.raw == "null" && self.csv.is_some() && matches!(record.framed_value(), Ok(None)) {
+                continue;
+            }
+
             let bytes = node.raw.as_bytes();
             self.choose_envelope(record, bytes);
 

@@ -224,7 +224,8 @@ impl<T: Table> TopicRoutes<T> {
             *format == TextFormat::Whole && !skips_by_value && !self.mappings().any(needs_value_as_text);
         let csv_formats = self.mappings().filter_map(|mapping| mapping.section.text.as_ref()?.csv());
         let optional_values = CsvFormat::optional_values(csv_formats);
-        Some(TextDecoder { format, is_binary, skips_by_value, optional_values })
+        let marks_blank_lines = !self.mappings().any(Mapping::stores_arrays_whole);
+        Some(TextDecoder { format, is_binary, skips_by_value, optional_values, marks_blank_lines })
     }
 
     /// Returns the decoder for values whose format cannot be detected, which takes them whole. Returns `None`
@@ -243,6 +244,7 @@ impl<T: Table> TopicRoutes<T> {
             is_binary: !self.mappings().any(needs_value_as_text),
             skips_by_value: false,
             optional_values: 0, // Only CSV has optional values.
+            marks_blank_lines: false,
         })
     }
 

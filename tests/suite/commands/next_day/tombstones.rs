@@ -124,3 +124,34 @@ async fn a_key_that_may_identify_something_else_deletes_nothing<H: TestDatabase>
         assert_eq!(pipeline.folder.file_count(), 0);
     }
 }
+
+#[tokio::test]
+async fn null_is_not_advised_for_a_primary_key() {
+    let sample = [("7", Some(r#"{"id":"a"}"#)), ("7", None)];
+    let pipeline = GeneratedPipeline::<Sqlite>::with_table("id text NOT NULL PRIMARY KEY", &sample).await;
+
+    let output = pipeline.folder.assert_output(&pipeline.init, 3, "has no value for its column id").await;
+    assert!(!output.contains("allow NULL"), "{output}");
+}
+
+#[tokio::test]
+async fn upserts_are_not_advised_for_records_without_keys() {
+    for (has_table, code) in [(false, 0), (true, 3)] {
+        let pipeline = GeneratedPipeline::<Sqlite>::with_sample(1, &[r#"{"id":1}"#, "null"]).await;
+        if has_table {
+            pipeline.database.execute(&format!("CREATE TABLE {} (id integer)", pipeline.topic)).await;
+        }
+
+        let output = pipeline.folder.assert_output(&pipeline.init, code, "records have no key").await;
+        assert!(!output.contains("delete = \"tombstone\""), "{output}");
+    }
+}
+
+#[tokio::test]
+async fn a_sample_of_only_tombstones_is_explained() {
+    let pipeline = GeneratedPipeline::<Sqlite>::with_sample(1, &[]).await;
+    pipeline.produce_keyed(&[("1", None), ("2", Some("null"))]).await;
+
+    let output = pipeline.folder.assert_output(&pipeline.init, 3, "all sampled records are tombstones").await;
+    assert!(!output.contains("CSV"), "{output}");
+}

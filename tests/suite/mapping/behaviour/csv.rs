@@ -8,6 +8,8 @@ cases!(
     the_last_fields_can_be_optional,
     tabs_are_padding_beside_a_delimiter,
     blank_lines_have_no_row,
+    blank_lines_keep_their_index,
+    a_blank_line_with_a_header_is_data,
     a_marker_can_leave_text_alone,
     conditions_ignore_padding
 );
@@ -94,6 +96,26 @@ fn blank_lines_have_no_row() -> Case {
         ])
         .records([v("").at("one", 0)])
         .rows("SELECT * FROM t ORDER BY pos", ["one|0|null|null", "t|2|null|null", "t|3|null|x", "t|4||null"])
+}
+
+fn blank_lines_keep_their_index() -> Case {
+    Case::new("CREATE TABLE t (a varchar(9), b integer, nth integer)", "")
+        .tables(
+            r#""t":{"table":"t","format":"csv","fields":["a","b"],"header":"skip",
+               "columns":{"nth":"index"}}"#,
+        )
+        .records(["c,1\n,\nd,2", ",\r\n , \r\ne,3", "f,4\n,", "\ng,5\n\nh,6", "a,b\n,\ni,7\n,\n"].map(v))
+        .rows("SELECT a, nth FROM t ORDER BY b", ["c|0", "d|2", "e|2", "f|0", "g|0", "h|1", "i|1"])
+}
+
+fn a_blank_line_with_a_header_is_data() -> Case {
+    Case::new("CREATE TABLE t (k varchar(9) PRIMARY KEY, a varchar(9), b integer)", "")
+        .tables(
+            r#""t":{"table":"t","format":"csv","fields":["a","b"],"mode":"upsert",
+               "columns":{"k":"header.id"}}"#,
+        )
+        .records(["x,1", ","].map(|line| v(line).header("id", Some("one"))))
+        .rows("SELECT * FROM t", ["one|null|null"])
 }
 
 fn a_marker_can_leave_text_alone() -> Case {

@@ -59,11 +59,11 @@ impl<'t> HeaderNames<'t> {
     fn is_first_line(&self, record: &Record<'_>, nth: Option<usize>) -> bool {
         let format = self.format;
         let text = json::utf8(record.value().unwrap_or_default()).unwrap_or_default();
-        let mut rest = format.skip_blank_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
+        let (blank_lines, mut rest) = format.count_blank_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
 
         // `header = "skip"` has removed such a line before the others were counted.
         let follows_header = format.line(&mut rest).is_ok_and(|first| format.is_header(&first) == Ok(true));
-        !follows_header && nth.map_or(record.offset() == 0, |nth| nth == 0)
+        !follows_header && nth.map_or(record.offset() == 0, |nth| nth == blank_lines)
     }
 }
 

@@ -57,8 +57,13 @@ impl<'b> RecordSample<'b> {
 
     fn read_csv(csv: CsvFormat, records: &[Record<'b>], arena: &'b RecordArena) -> Result<Self, String> {
         let format = TextFormat::Csv(csv.clone());
-        let text =
-            TextDecoder { format: &format, is_binary: false, skips_by_value: false, optional_values: 0 };
+        let text = TextDecoder {
+            format: &format,
+            is_binary: false,
+            skips_by_value: false,
+            optional_values: 0,
+            marks_blank_lines: false,
+        };
         let mut decoder = DocumentDecoder::new(false, arena);
         let (mut rows, mut row_counts) = (Vec::new(), Vec::new());
         for record in records {
@@ -189,6 +194,13 @@ impl<'b> RecordSample<'b> {
 
 /// Returns the error for records that are neither documents nor CSV, given `why` they are not documents.
 fn explain_unreadable(why: String, records: &[Record<'_>], csv_fields: &[String]) -> String {
+    let is_tombstone = |record: &Record<'_>| record.value().is_none_or(|value| value.trim_ascii() == b"null");
+    if !records.is_empty() && records.iter().all(is_tombstone) {
+        return "all sampled records are tombstones (they have no value), so they show no fields; produce a \
+                record with a value first"
+            .to_owned();
+    }
+
     let unframed = records.iter().filter(|record| record.framed_value() == Ok(None));
     if unframed.filter_map(Record::value).any(is_glue_frame) {
         return "its records refer to schemas in the AWS Glue Schema Registry; use --registry \
