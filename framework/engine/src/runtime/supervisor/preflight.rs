@@ -232,7 +232,7 @@ pub(crate) async fn run_checks(
     let stored_targets = with_stored_names(settings, &topic_targets);
     let claimed_topics = TopicSet::default();
     if checks.is_real_start() {
-        retry.database(|| record_table_facts(settings, &**store, sink.as_deref(), &topic_targets)).await?;
+        retry.database(|| record_table_facts(settings, store, sink.as_deref(), &topic_targets)).await?;
         checks
             .store_takeover(&inherited_tables, &handover, &identity, &stored_targets, &claimed_topics)
             .await?;

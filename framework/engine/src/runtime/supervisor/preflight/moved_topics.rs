@@ -158,7 +158,7 @@ impl MoveCheck<'_> {
         let expects_rows = |table: &TargetTable| table.can_duplicate && !table.must_start_empty;
         let is_unnamed = others.iter().any(runs_sql) && ours.iter().any(expects_rows);
 
-        let may_have_rows = match would_duplicate(&**self.store, sink, topic).await {
+        let may_have_rows = match would_duplicate(self.store, sink, topic).await {
             Ok(false) if is_unnamed => true,
             Err(failure) if is_denied(&failure) => true,
             answer => answer?,

@@ -44,7 +44,7 @@ pub(crate) async fn check_new_targets(
     let moves = MoveCheck { settings, store, monitor, cluster_id: &identity.cluster_id };
     moves.find(opened.sink.as_deref(), &read_from_start).await?.refuse()?;
 
-    record_table_facts(settings, &**store, opened.sink.as_deref(), &all_targets).await?;
+    record_table_facts(settings, store, opened.sink.as_deref(), &all_targets).await?;
     record_origin_columns(subscription, opened.sink.as_deref(), partitions.keys());
     warn_about_tables(opened.sink.as_deref(), &all_targets);
     Ok(opened.topic_targets)

@@ -126,9 +126,8 @@ impl StartupChecks<'_> {
         let moves = MoveCheck { settings, store, monitor, cluster_id: &cluster.id };
         let filled = retry.database(|| matches.with_filled_tables(&writable, named, &moves)).await?;
         writable.leave_out(filled);
-        let refused = retry
-            .database(|| find_refused_topics(settings, &**store, self.selection, &writable.opened))
-            .await?;
+        let refused =
+            retry.database(|| find_refused_topics(settings, store, self.selection, &writable.opened)).await?;
         writable.leave_out(refused);
 
         if let Some(live) = live {
@@ -220,7 +219,7 @@ impl StartupChecks<'_> {
         takeover: &TakeoverOffsets,
     ) -> Result<InheritedTables, Failure> {
         let find =
-            || InheritedTables::find(&**self.store, opened.sink.as_deref(), partitions, &takeover.resumed);
+            || InheritedTables::find(self.store, opened.sink.as_deref(), partitions, &takeover.resumed);
         let inherited = self.retry.database(find).await?;
 
         inherited.require(&self.settings.name)?;
@@ -247,12 +246,12 @@ impl StartupChecks<'_> {
 
             refuse_filled_targets(settings, store, sink.as_deref(), partitions, tables, &read_from_past)
                 .await?;
-            refuse_other_groups(settings, &**store, monitor, opened, &read_from_past, is_real_start).await
+            refuse_other_groups(settings, store, monitor, opened, &read_from_past, is_real_start).await
         };
         retry.database(refuse_filled).await?;
 
         if let Some(sink) = sink.as_deref() {
-            let refuse = || refuse_conflicts(settings, &**store, monitor, sink, tables, is_real_start);
+            let refuse = || refuse_conflicts(settings, store, monitor, sink, tables, is_real_start);
             retry.database(refuse).await?;
         }
         Ok(())
@@ -316,7 +315,7 @@ impl StartupChecks<'_> {
         claimed_topics: &TopicSet,
     ) -> Result<(), Failure> {
         let Self { settings, store, retry, .. } = *self;
-        retry.database(|| async { inherited.note(&**store).await.map_err(retry_own_table_error) }).await?;
+        retry.database(|| async { inherited.note(store).await.map_err(retry_own_table_error) }).await?;
 
         let Some(old) = &handover.previous_group else { return Ok(()) };
         let taken = retry.kafka(|| old.take(settings, &**store, identity, targets)).await?;
