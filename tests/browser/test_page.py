@@ -128,8 +128,8 @@ class StatusPage(unittest.TestCase):
             "(document.querySelector('.fix[data-key*=\" skip \"] code'))"
         )
 
-        # The first card now belongs to another partition.
-        shop.send("orders", 0, CONTENT)
+        # The first card now belongs to another partition. With the same reason, the two would share a card.
+        shop.send("orders", 0, f'{{"id": 1, "amount": "{CONTENT}"}}')
         self.shows("#problems", "skip orders shop.orders/0")
         self.assertIn("skip orders shop.orders/3", self.browser.evaluate("getSelection().toString()"))
         focused = "document.activeElement.previousElementSibling.textContent"
