@@ -62,6 +62,7 @@ async fn column_from_a_header_stops_under_every_policy() {
 async fn event_id_in_a_header_is_not_taken_for_a_missing_one() {
     let lines = "on_bad_record = 'skip'\ndedupe = 'header:tenant'";
     let pipeline = pipeline_with("header_id", lines, &row(0, 1)).await;
+    pipeline.cli("migrate").await.assert_success();
     skip_after_stop(&pipeline, pipeline.run()).await;
 }
 
@@ -69,7 +70,7 @@ async fn event_id_in_a_header_is_not_taken_for_a_missing_one() {
 async fn bad_record_is_not_saved_without_its_headers() {
     let pipeline = pipeline_with("header_letter", "on_bad_record = 'dead-letter'", r#"{"seq":"one"}"#).await;
     let reason = skip_after_stop(&pipeline, pipeline.run()).await;
-    assert!(reason.contains("seq") && reason.contains("cannot be kept as a dead letter either"), "{reason}");
+    assert!(reason.contains("seq") && reason.contains("cannot be kept as a dead letter"), "{reason}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -101,8 +101,9 @@ impl BadRecord {
             return self;
         }
 
+        // The original message comes last, because summaries cut it off where its advice begins.
         let message = format!(
-            "{}. It cannot be kept as a dead letter either: {CAUSE}. To continue, make it fit or skip it",
+            "{CAUSE}, so it cannot be kept as a dead letter. To continue, skip it or correct this: {}",
             self.message
         );
         Self { reason: Reason::UnreadableHeaders, message, ..self }
