@@ -20,7 +20,8 @@ use crate::model::sink::SinkFacts;
 use crate::model::store::events::{EventKind, TableAccess, TableKeys};
 use crate::model::store::{Store, StoredIdentity};
 use crate::model::unknown_fields::TopicField;
-use crate::{Class, Failure, command_hints};
+use crate::util::command_hints;
+use crate::{Class, Failure};
 
 /// The kind of the event that records which connector a consumer group uses.
 pub const CONNECTOR_EVENT: &str = EventKind::Connector.name();

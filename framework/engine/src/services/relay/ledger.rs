@@ -11,7 +11,8 @@ use bytes::{Buf, BufMut};
 use uuid::Uuid;
 
 use super::Event;
-use crate::{Failure, Record, SinkError, command_hints};
+use crate::util::command_hints;
+use crate::{Failure, Record, SinkError};
 
 /// The settings with which a ledger topic is created.
 pub const LEDGER_SETTINGS: [(&str, &str); 3] =
