@@ -150,7 +150,7 @@ async fn a_table_behind_stored_offsets_is_filled_by_the_next_steps<H: TestDataba
             } else if step == "oncesink run" {
                 folder.assert_output(RUN, 0, "").await;
             } else if step.starts_with("oncesink") {
-                folder.assert_output(step, 0, "").await;
+                folder.assert_output(&step.replace("\"...\"", "reload"), 0, "").await;
             }
         }
         assert_eq!(database.count(topic).await, records, "{output}");

@@ -74,7 +74,9 @@ async fn a_late_offset_is_a_dead_letter_until_the_zone_is_set<H: TestDatabase>()
 
     pipeline.add_option("zone = \"+02:00\"");
     let replay = format!("oncesink dead-letters replay {} && oncesink verify", pipeline.topic);
-    pipeline.folder.assert_output(&replay, 0, "").await;
+    // MySQL's column for `sent` has no time zone, so the option affects it too, as the advice has said.
+    let (code, verdict) = if H::KIND == "mysql" { (1, "differs in sent") } else { (0, "equal") };
+    pipeline.folder.assert_output(&replay, code, verdict).await;
     assert_eq!(pipeline.rows_where("concat(seen) LIKE '2026-01-05_10:00:00%'").await, 1);
 }
 

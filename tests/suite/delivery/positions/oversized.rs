@@ -97,7 +97,7 @@ async fn large_zstd_batch_stops_partition_until_limit_is_raised() {
 
     // A command that reads the log gives the same advice.
     pipeline.kafka_lines = SIZE_LIMITS.to_owned();
-    pipeline.cli("verify ledger").await.assert_failure(4, "raise receive.message.max.bytes");
+    pipeline.cli("verify ledger").await.assert_failure(3, "raise receive.message.max.bytes");
 }
 
 #[tokio::test(flavor = "multi_thread")]

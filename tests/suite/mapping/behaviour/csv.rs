@@ -111,7 +111,7 @@ fn blank_lines_keep_their_index() -> Case {
 fn a_blank_line_with_a_header_is_data() -> Case {
     Case::new("CREATE TABLE t (k varchar(9) PRIMARY KEY, a varchar(9), b integer)", "")
         .tables(
-            r#""t":{"table":"t","format":"csv","fields":["a","b"],"mode":"upsert",
+            r#""t":{"table":"t","format":"csv","fields":["a","b"],"mode":"upsert","delete":"none",
                "columns":{"k":"header.id"}}"#,
         )
         .records(["x,1", ","].map(|line| v(line).header("id", Some("one"))))
