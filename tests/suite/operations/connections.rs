@@ -251,10 +251,9 @@ async fn sinks_with_user_code_take_turns_only_if_the_server_is_nearly_full<P: Te
     let topics = fleet.topics(8, 2).await;
     for topic in topics.chunks(1) {
         let sql = format!("INSERT INTO {} (id) VALUES (:id)", topic[0]);
-        fleet.add_sink(
-            topic,
-            &format!("into_rows = 'accept'\ntable = {{ sql = '{sql}', unknown_fields = 'ignore' }}"),
-        );
+        // The first occurrence of an ignored field would need a connection for its event.
+        let exclude = "exclude = ['a', 'b', 'c', 'd', 'e', 'f', 'g']";
+        fleet.add_sink(topic, &format!("into_rows = 'accept'\ntable = {{ sql = '{sql}', {exclude} }}"));
     }
     let check = async || {
         let output = command_output(fleet.command("check").run(TIMEOUT).await).assert_success();

@@ -156,7 +156,8 @@ impl<S: StallDatabase> StallScenario<S> {
         let program = Path::new(env!("CARGO_BIN_EXE_oncesink")).parent().expect("a folder");
         let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap_or_default());
         let shell = Launch::new("/bin/sh").file("oncesink.toml", &self.pipeline.config()).env("PATH", &path);
-        let (code, lines) = shell.args(["-c", command]).run(TIMEOUT).await;
+        let command = command.replace("\"...\"", "tested");
+        let (code, lines) = shell.args(["-c", &command]).run(TIMEOUT).await;
         assert_eq!(code, 0, "{command}: {lines:?}");
     }
 
