@@ -1,4 +1,5 @@
-//! The diagnostics of a custom sink appear in `check` and in the log, according to their severity and their rule.
+//! The diagnostics of a custom sink appear in `check` and in the log, according to their severity and their
+//! rule.
 
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::process::Launch;

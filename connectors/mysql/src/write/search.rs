@@ -3,8 +3,8 @@
 //! The server rolls a rejected statement back, and skips the rest of its packet. The number of replies shows
 //! which statement that was, and the search continues with the next step. Each rejection costs one round trip.
 //!
-//! While rejections are rare, plain inserts are sent in [groups]. Only the rows of a group that fails are sent
-//! singly, which costs a second round trip.
+//! While rejections are rare, plain inserts are sent in [groups]. Only the rows of a group that fails are
+//! sent singly, which costs a second round trip.
 
 mod groups;
 
@@ -88,7 +88,8 @@ struct FailedButWritten {
     has_group: bool,
 }
 
-/// Estimates how many steps lie between two errors. The recent errors count most, because they come in bursts.
+/// Estimates how many steps lie between two errors. The recent errors count most, because they come in
+/// bursts.
 struct ErrorGap {
     average: usize,
     last_error: usize,

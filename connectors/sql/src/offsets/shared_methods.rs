@@ -1,9 +1,9 @@
 //! The methods of `Store` and `OperableStore` that are the same for all SQL stores. A macro writes them,
 //! because the orphan rule forbids a blanket implementation of the engine's traits.
 
-/// Completes an `impl Store`, `impl BuiltInStore` or `impl OperableStore` block with the methods that only call
-/// the shared statements. The store must implement `SqlStore`, use `operator_methods!`, and have an inherent
-/// method `preflight_with_cause`.
+/// Completes an `impl Store`, `impl BuiltInStore` or `impl OperableStore` block with the methods that only
+/// call the shared statements. The store must implement `SqlStore`, use `operator_methods!`, and have an
+/// inherent method `preflight_with_cause`.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! with_shared_methods {

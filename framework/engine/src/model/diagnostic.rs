@@ -19,13 +19,13 @@ use crate::util::manual::ManualSection;
 /// account.diagnostics.push(diagnostic);
 /// ```
 ///
-/// It is displayed as its message, followed by the advice and the section of the manual. Diagnostics are sorted
-/// by subject and message.
+/// It is displayed as its message, followed by the advice and the section of the manual. Diagnostics are
+/// sorted by subject and message.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct Diagnostic {
-    /// What it is about, such as a table, a column or an option. A running sink logs each code and subject once
-    /// for a topic.
+    /// What it is about, such as a table, a column or an option. A running sink logs each code and subject
+    /// once for a topic.
     pub subject: String,
     /// What was found, and its effect.
     pub message: String,
@@ -60,11 +60,11 @@ pub enum Severity {
 pub enum Shown {
     /// Whenever it is found, because a single record or a table's definition proves it.
     Always,
-    /// A running sink shows it only for a sample of at least ten records. `check` and the start of a sink show it
-    /// for any sample.
+    /// A running sink shows it only for a sample of at least ten records. `check` and the start of a sink
+    /// show it for any sample.
     WithLargeSample,
-    /// Only `check` and the start of a sink show it, and only if the sink takes over another consumer group. It
-    /// must not depend on the records, and is at most a warning.
+    /// Only `check` and the start of a sink show it, and only if the sink takes over another consumer group.
+    /// It must not depend on the records, and is at most a warning.
     AtTakeover,
 }
 

@@ -262,8 +262,8 @@ impl TableOwners {
 /// The code of a warning about a table whose fix is replica mode.
 pub const NEEDS_REPLICA_MODE: &str = "needs_replica_mode";
 
-/// Returns the distinct warnings and notes about a sink's tables, whose subjects are the tables. `targets` has
-/// all topics of the sink, each with its target.
+/// Returns the distinct warnings and notes about a sink's tables, whose subjects are the tables. `targets`
+/// has all topics of the sink, each with its target.
 pub fn table_diagnostics(sink: &dyn SinkFacts, targets: &[(Arc<str>, String)]) -> BTreeSet<Diagnostic> {
     let written = targets.iter().flat_map(|(_, target)| target_tables(target)).collect();
     targets.iter().flat_map(|(topic, _)| sink.table_warnings(topic, &written)).collect()

@@ -1,7 +1,7 @@
 //! Finds the values that show that `init` has guessed the type of their column wrongly.
 //!
-//! The sample `12345` suggests an integer column, but a later `00123` shows that the field may hold codes. The
-//! column would accept that value, and store it as 123.
+//! The sample `12345` suggests an integer column, but a later `00123` shows that the field may hold codes.
+//! The column would accept that value, and store it as 123.
 
 use super::ColumnConverter;
 use crate::dialect::capability::Class;

@@ -73,7 +73,8 @@ pub trait DdlPlan: Send + Sync {
     ) -> Result<Vec<Box<dyn FieldSurvey>>, String>;
 }
 
-/// Returns a plan without statements. `vacancies` has the qualified name of each table that the database lacks.
+/// Returns a plan without statements. `vacancies` has the qualified name of each table that the database
+/// lacks.
 pub(crate) fn empty_plan<T: Table>(
     factory: TableFactory<T>,
     config: ConfiguredTableMappings,

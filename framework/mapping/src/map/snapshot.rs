@@ -1,5 +1,5 @@
-//! Finds the mappings whose version is a log position. That of a snapshot event must not become the version of
-//! a row.
+//! Finds the mappings whose version is a log position. That of a snapshot event must not become the version
+//! of a row.
 //!
 //! A snapshot event has the position at which the snapshot began. On Postgres and Oracle, a change has the
 //! position of its statement and not of its commit. A transaction that is open when the snapshot begins is

@@ -1,7 +1,8 @@
 //! Decides which table mappings take a record, and which rows and deletes each of them gets from it.
 //!
 //! [`router::RecordRouter`] decodes a record and tests the `when` conditions. [`step`] splits the record into
-//! steps for each mapping that takes it. [`crate::row::records::RecordReader`] then builds the row of each step.
+//! steps for each mapping that takes it. [`crate::row::records::RecordReader`] then builds the row of each
+//! step.
 
 mod cascades;
 pub(crate) mod changed_keys;

@@ -2,7 +2,8 @@
 
 use super::{ConversionError, boolean};
 
-/// Does the same as [`boolean`], and also accepts 0 and 1 as a number or a string, as MySQL's tools send them.
+/// Does the same as [`boolean`], and also accepts 0 and 1 as a number or a string, as MySQL's tools send
+/// them.
 pub fn boolean_or_digit(raw: &str) -> Result<bool, ConversionError> {
     match raw {
         "1" | "\"1\"" => Ok(true),

@@ -39,7 +39,8 @@ pub(crate) fn is_changed_by_double(text: &str) -> bool {
 }
 
 /// Returns whether a text is a number that is read back from a 64-bit float as the same number. This is
-/// stricter than [`is_changed_by_double`]: it covers fractions, and only the shortest form of the float counts.
+/// stricter than [`is_changed_by_double`]: it covers fractions, and only the shortest form of the float
+/// counts.
 pub(crate) fn double_keeps_digits(text: &str) -> bool {
     let mut buffer = ryu::Buffer::new();
     double(text).is_ok_and(|value| Decimal::parse(buffer.format_finite(value)) == Decimal::parse(text))

@@ -22,16 +22,16 @@ pub trait SinkFacts: Send + Sync {
         false
     }
 
-    /// Does the same as [`touches`](crate::Sink::touches) for a dead letter, which has never been written. Only
-    /// the current configuration therefore matters, and not what another one may have done with the record.
-    /// Returns `None` if that makes no difference.
+    /// Does the same as [`touches`](crate::Sink::touches) for a dead letter, which has never been written.
+    /// Only the current configuration therefore matters, and not what another one may have done with the
+    /// record. Returns `None` if that makes no difference.
     fn letter_touches(&self, letter: &Record<'_>) -> Option<Touches> {
         let _ = letter;
         None
     }
 
-    /// Returns whether [`holds_rows`](crate::Sink::holds_rows) concludes its answer from the stored offsets, so that
-    /// a message must not claim that the target has rows.
+    /// Returns whether [`holds_rows`](crate::Sink::holds_rows) concludes its answer from the stored offsets,
+    /// so that a message must not claim that the target has rows.
     fn infers_rows(&self, topic: &str) -> bool {
         let _ = topic;
         false

@@ -1,8 +1,8 @@
 //! Adapters that hide the concrete types of a store and a sink.
 //!
-//! The supervisor and the writers run every connector as an [`ErasedStore`] and an [`OpenSink`], so that their
-//! code is generated only once. The cost is a few allocations for each transaction, and nothing for each
-//! record.
+//! The supervisor and the writers run every connector as an [`ErasedStore`] and an [`OpenSink`], so that
+//! their code is generated only once. The cost is a few allocations for each transaction, and nothing for
+//! each record.
 //!
 //! A store's adapter must forward every method, including those with a default. Clippy checks this.
 
