@@ -21,7 +21,7 @@ pub enum PropertyError {
 ///
 /// # Errors
 ///
-/// Returns a [`PropertyError`] with librdkafka's message.
+/// Returns an error with librdkafka's message.
 pub fn check_property(key: &str, value: &str) -> Result<(), PropertyError> {
     super::keep_openssl_at_exit();
     let Err(error) = ClientConfig::new().set(key, value).create_native_config() else {
