@@ -31,6 +31,7 @@ pub struct LogReader {
 impl Monitor {
     /// Returns a reader of committed records. The consumer group is named for brokers that check it, and is
     /// not joined.
+    #[cfg(feature = "testing")]
     pub(crate) fn log_reader(&self, group: &str, place: &TopicPartition) -> Result<LogReader, ClientError> {
         self.log_reader_with(group, place, &[REPORTS_SKIPS])
     }
