@@ -91,6 +91,10 @@ impl Control {
     async fn consumer(kind: &'static str, run: Run, brokers: &str, server: &Server) -> Arc<Self> {
         let url = server.create(kind, false).await.ordinary;
         let database = Database::connect(&url).await;
+        // Otherwise, a control that is frozen during its commit would block the queries about it.
+        if matches!(database, Database::Sqlite(_)) {
+            database.execute("PRAGMA journal_mode = WAL").await;
+        }
         database::dialect(run.target).expect("a database").create_table(&database, TOPIC, run.mode).await;
         database.execute(control::OFFSETS).await;
 
