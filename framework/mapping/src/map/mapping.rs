@@ -9,11 +9,10 @@ use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use oncesink_engine::internal::names;
-use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::flatten::RowFlattener;
 use super::matcher::NameMatcher;
-use super::projection::{Coverage, Projection, UnmappedFields, paths};
+use super::projection::{Coverage, Projection};
 use super::source::ColumnSource;
 use super::surroundings::Surroundings;
 use super::time_zone::ZoneCheck;
@@ -22,13 +21,12 @@ use crate::config::table_config::{TableConfig, TombstoneAction, UnknownFields};
 use crate::config::{FieldPath, TableMappingSection, WriteMode};
 use crate::convert::ColumnConverter;
 use crate::decode::document::Document;
-use crate::decode::error::RecordError;
 use crate::dialect::SqlDialect;
 use crate::dialect::capability::{self, OptionalFeature};
 use crate::dialect::mode::Mode;
 use crate::map::merge::MergeRules;
-use crate::table::column::{AcceptedValueKind, Column, Table};
-use crate::value::{ColumnReadOptions, ConversionError, Zone};
+use crate::table::column::{AcceptedValueKind, Table};
+use crate::value::{ColumnReadOptions, Zone};
 
 /// Says how the records of one table mapping become rows of its table.
 #[derive(Debug)]
@@ -423,100 +421,6 @@ impl<T: Table> Mapping<T> {
         } else {
             &[]
         }
-    }
-
-    /// Returns the bad record for a value that does not fit its column.
-    #[cold]
-    pub(crate) fn value_error(
-        &self,
-        record: &Record<'_>,
-        index: usize,
-        fault: &ConversionError,
-    ) -> Box<BadRecord> {
-        let Column { name, type_name, .. } = &self.table.columns()[index];
-        let (field, table) = (names::field(name), self.table.display());
-        let mut message =
-            format!("field {field}: {} does not fit column {table}.{name} {type_name}", fault.what);
-        if self.takes_key_by_default(index) {
-            message += ", which is filled from the record key. If that is not the row's key, set ";
-            message += &self.options_for_key_in_value(&[index]);
-        }
-        Box::new(self.bad_record(record, fault.reason, message, Some(index)))
-    }
-
-    /// Returns the bad record for a rule of a column. `why` completes a sentence whose subject is the column.
-    #[cold]
-    pub(crate) fn column_error(
-        &self,
-        record: &Record<'_>,
-        index: usize,
-        reason: Reason,
-        why: &str,
-    ) -> BadRecord {
-        let Column { name, type_name, .. } = &self.table.columns()[index];
-        let (field, table) = (names::field(name), self.table.display());
-        self.bad_record(
-            record,
-            reason,
-            format!("field {field}: column {table}.{name} {type_name} {why}"),
-            Some(index),
-        )
-    }
-
-    /// Returns the bad record for a required column or parameter that has no value.
-    #[cold]
-    pub(crate) fn missing_field_error(&self, record: &Record<'_>, index: usize) -> BadRecord {
-        let name = &self.table.columns()[index].name;
-        let message = if self.is_statement() {
-            format!(
-                "parameter :{name}: the record has no value for it (set columns.{name} to its field path; \
-                 if the field may be absent, optional = true there passes NULL)"
-            )
-        } else {
-            let (field, table) = (names::field(name), self.table.display());
-            format!("field {field} is missing, and column {table}.{name} is NOT NULL without a default")
-        };
-        self.bad_record(record, Reason::MissingField, message, Some(index))
-    }
-
-    /// Returns the bad record for fields without a column. The first of them is reported as its column, so
-    /// that dead letters can be counted by it.
-    #[cold]
-    pub(crate) fn unknown_field_error(
-        &self,
-        record: &Record<'_>,
-        unmapped: &UnmappedFields<'_>,
-        message: String,
-    ) -> BadRecord {
-        let mut bad = self.bad_record(record, Reason::UnknownField, message, None);
-        bad.column = paths(unmapped).first().map(|path| names::kept(path));
-        bad
-    }
-
-    /// Returns a bad record that names this mapping's table, and the column with this index if there is one.
-    #[cold]
-    pub(crate) fn bad_record(
-        &self,
-        record: &Record<'_>,
-        reason: Reason,
-        message: String,
-        column: Option<usize>,
-    ) -> BadRecord {
-        self.reject(record, RecordError::new(reason, message), column)
-    }
-
-    /// Like [`Mapping::bad_record`], but for a [`RecordError`].
-    #[cold]
-    pub(crate) fn reject(&self, record: &Record<'_>, error: RecordError, column: Option<usize>) -> BadRecord {
-        let mut bad = error.into_bad_record(record);
-        bad.table = Some(self.table.display());
-        bad.column =
-            column.and_then(|index| self.table.columns().get(index)).map(|column| column.name.clone());
-        if bad.reason == Reason::NoKey && (record.key().is_some() || !self.reads_key) {
-            self.blame_replaced_key(&mut bad);
-        }
-        bad.sql_state = self.table.sql_state(bad.reason).map(ToOwned::to_owned);
-        bad
     }
 }
 
