@@ -36,4 +36,5 @@ pub(crate) mod structured;
 pub(crate) mod text;
 pub(crate) mod unsupported;
 
+pub(crate) use avro::BRANCH_FIELD;
 pub(crate) use connect::may_be_envelope;

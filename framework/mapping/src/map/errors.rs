@@ -5,6 +5,7 @@ use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::mapping::Mapping;
 use super::projection::{UnmappedFields, paths};
+use crate::decode::BRANCH_FIELD;
 use crate::decode::error::RecordError;
 use crate::table::column::{Column, Table};
 use crate::value::ConversionError;
@@ -73,8 +74,14 @@ impl<T: Table> Mapping<T> {
         unmapped: &UnmappedFields<'_>,
         message: String,
     ) -> BadRecord {
-        let mut bad = self.bad_record(record, Reason::UnknownField, message, None);
-        bad.column = paths(unmapped).first().map(|path| names::kept(path));
+        // The name of a union's branch is no fault of the producer, so its record must not be skipped.
+        let paths = paths(unmapped);
+        let is_branch_name = |path: &String| path.rsplit('.').next() == Some(BRANCH_FIELD);
+        let has_only_branch_names = !paths.is_empty() && paths.iter().all(is_branch_name);
+        let reason = if has_only_branch_names { Reason::UnreadField } else { Reason::UnknownField };
+
+        let mut bad = self.bad_record(record, reason, message, None);
+        bad.column = paths.first().map(|path| names::kept(path));
         bad
     }
 

@@ -299,6 +299,7 @@ fn concerns_one_field(reason: Reason) -> bool {
     matches!(
         reason,
         Reason::UnknownField
+            | Reason::UnreadField
             | Reason::WrongType
             | Reason::NotANumber
             | Reason::NotATime

@@ -16,6 +16,7 @@ use super::deserializer::{Input, Role, ValueDeserializer};
 use super::error::TypeError;
 use super::scalar::Scalar;
 use crate::convert::{ConversionContext, ValueProducerKind, map_entry};
+use crate::decode::BRANCH_FIELD;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
 use crate::decode::object::FieldValue;
@@ -123,16 +124,19 @@ impl<'b> ValueDeserializer<'_, 'b> {
             return self.embedded_json(&visitor)?.visit_entries(fields, visitor);
         }
         let mut entries = self.entries(&visitor)?;
-        if let (Role::FlattenedRow, Some(fields)) = (self.role, fields) {
-            // `deny_unknown_fields` is meant for columns, and not for the fields that Debezium adds.
-            let is_added = |name: &str| name.starts_with("__") && !fields.contains(&name);
+        let (is_flattened, is_in_union) = (self.role == Role::FlattenedRow, self.lacks_type_name());
+        if let Some(fields) = fields.filter(|_| is_flattened || is_in_union) {
+            // `deny_unknown_fields` is not meant for the fields that Debezium or the Avro decoder adds.
+            let is_added = |name: &str| {
+                ((is_flattened && name.starts_with("__")) || name == BRANCH_FIELD) && !fields.contains(&name)
+            };
             entries.retain(|(name, _)| !name.value.as_text().is_some_and(is_added));
         }
 
         // A flattened enum takes the first field that names a variant, and a schema makes each alternative that
         // is not set a null field.
         let is_record = matches!(self.encoding(), Encoding::Struct(_));
-        if fields.is_none() && (is_record || self.lacks_type_name()) {
+        if fields.is_none() && (is_record || is_in_union) {
             entries.sort_by_key(|(_, field)| field.value.is_null());
         }
 

@@ -4,6 +4,7 @@
 //! Avro libraries are not used. They drop what Kafka Connect writes next to a type, such as the unit of a
 //! time, and they build a tree for each record.
 
+mod branches;
 mod hints;
 mod parse;
 #[cfg(test)]
@@ -15,6 +16,7 @@ use std::sync::Arc;
 
 use oncesink_engine::schemas::RegisteredSchema;
 
+pub(crate) use self::branches::BRANCH_FIELD;
 use self::walk::AvroToJson;
 use self::wire::{AvroReader, AvroScalar};
 use super::decoder::{CompiledSchema, TypeDecoder};
@@ -39,12 +41,17 @@ enum AvroLayout {
     Uuid,
     Duration,
     BigDecimal,
-    Record(Vec<RecordField>),
+    Record(Arc<[RecordField]>),
     Array(usize),
     Map(usize),
     /// Kafka Connect's form of a map whose keys are not strings: an array of records with a key and a value.
     Pairs(usize, usize),
     Union(Vec<usize>),
+    /// A record in a union whose JSON begins with the name of its type. `member` ends with a comma.
+    NamedBranch {
+        member: String,
+        fields: Arc<[RecordField]>,
+    },
     /// A reference to a record type from inside that type.
     Again(usize),
 }
@@ -58,7 +65,9 @@ struct RecordField {
 
 /// Compiles an Avro schema. An error is the rest of a sentence that begins with "the schema".
 pub(super) fn compile(schema: &RegisteredSchema) -> Result<Box<dyn CompiledSchema>, String> {
-    let (nodes, top) = parse::parse(schema)?;
+    let (mut nodes, top) = parse::parse(schema)?;
+    branches::name_similar_branches(&mut nodes, top);
+
     let nodes: Arc<[AvroType]> = nodes.into();
     Ok(Box::new(match &nodes[top].shape {
         AvroLayout::Union(branches) => {

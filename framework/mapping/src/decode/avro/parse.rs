@@ -135,7 +135,7 @@ impl SchemaParser {
             .with_absent_fields(fields.iter().enumerate().map(absent).collect())
         });
         let height = fields.iter().map(|field| self.heights[field.of]).max().unwrap_or(0) + 1;
-        let record = self.add(AvroLayout::Record(fields), schema.named(Some(&name)), height)?;
+        let record = self.add(AvroLayout::Record(fields.into()), schema.named(Some(&name)), height)?;
         self.nodes[again].shape = AvroLayout::Again(record);
         self.entries.extend(hints::is_entry(&name, tree).then_some(record));
         self.own.insert(name, record);

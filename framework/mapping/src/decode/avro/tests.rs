@@ -144,6 +144,38 @@ fn top_level_union_resolves_each_branch_with_its_own_references() {
 }
 
 #[test]
+fn records_of_a_union_have_their_names_only_if_their_fields_do_not_tell_them_apart() {
+    let (a, b) = (("a", json!("int")), ("b", json!("int")));
+    let union = json!([
+        "null",
+        record("x.In", &[a.clone(), b.clone()]),
+        record("x.Out", &[b, a.clone()]),
+        record("Other", &[a]),
+        record("Opened", &[]),
+        record("Closed", &[]),
+        record("Inner", &[("f", json!("int"))]),
+        "Top",
+    ]);
+    for (digits, expected) in [
+        ("00", "null"),
+        ("020204", r##"{"#type":"x.In","a":1,"b":2}"##),
+        ("040402", r##"{"#type":"x.Out","b":2,"a":1}"##),
+        ("0602", r#"{"a":1}"#),
+        ("0a", r##"{"#type":"Closed"}"##),
+        ("0e0c02", r##"{"#type":"Top","f":{"#type":"Inner","f":1}}"##),
+    ] {
+        assert_eq!(field(&union, digits).unwrap().0, expected);
+    }
+
+    let both = json!([record("Opened", &[]), record("Closed", &[])]);
+    let top = record("Top", &[("all", array(both)), ("one", json!(["null", "Closed"]))]);
+    assert_eq!(
+        decode(&registered(&top, vec![]), "0400020002").unwrap().0,
+        r##"{"all":[{"#type":"Opened"},{"#type":"Closed"}],"one":{}}"##
+    );
+}
+
+#[test]
 fn invalid_bytes_are_reported_with_their_position() {
     for (of, digits, expected) in [
         (json!("int"), "0200", "extra bytes after its end at byte 1"),

@@ -132,6 +132,10 @@ impl<'b, 'o> AvroToJson<'b, 'o> {
                 let branch = self.wire.one_of(branches)?;
                 self.value(*branch)?;
             }
+            AvroLayout::NamedBranch { member, fields } => self.within("{", "}", |walk| {
+                walk.out.raw(member);
+                walk.record(fields)
+            })?,
             AvroLayout::Again(record) => self.value(*record)?,
         }
         Ok(())

@@ -8,7 +8,7 @@
 //! | A column stores the whole row or value, or all owners ignore unknown fields. | Nothing |
 //! | The check of a row rejects or collects the field. | Nothing |
 //! | It has no data, or is metadata around the rows of a change event. | Nothing |
-//! | An owner or a reader has an explicit `unknown_fields = "error"`. | `UnknownField` |
+//! | An owner or a reader has an explicit `unknown_fields = "error"`. | `UnknownField`, except for the name of a union's branch |
 //! | A column stores an object or an array around the row. | Nothing |
 //! | It is an attribute of a CloudEvent, or metadata of a change event without rows. | Nothing |
 //! | No owner could see it, and it has readers that all ignore unknown fields. | Nothing |
@@ -17,6 +17,7 @@
 use oncesink_engine::Reason;
 
 use super::{Search, starts_with};
+use crate::decode::BRANCH_FIELD;
 use crate::decode::change_tools::is_change_event;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
@@ -83,7 +84,8 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
             return None;
         }
         if self.is_rejected() {
-            return Some(Reason::UnknownField);
+            let is_branch_name = self.path.last().is_some_and(|name| name == BRANCH_FIELD);
+            return Some(if is_branch_name { Reason::UnreadField } else { Reason::UnknownField });
         }
 
         let is_ignored = self.checking_owners().next().is_none() && self.is_ignored_by_readers();

@@ -152,6 +152,32 @@ fn an_enum_selects_its_variant_by_the_schema_or_by_the_only_field() {
     assert_eq!(Sample::avro(symbols, b"\0").value::<Event>(), Event::Other);
 }
 
+#[test]
+fn the_name_of_a_union_branch_reaches_only_a_type_that_asks_for_it() {
+    #[derive(Deserialize)]
+    struct Outer<T> {
+        event: T,
+    }
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Amount {
+        cents: i64,
+    }
+    #[derive(Debug, PartialEq, Deserialize)]
+    #[serde(tag = "#type")]
+    enum Movement {
+        Deposit { cents: i64 },
+        Withdrawal { cents: i64 },
+    }
+
+    let schema = r#"{"type":"record","name":"Outer","fields":[{"name":"event","type":[
+        {"type":"record","name":"Deposit","fields":[{"name":"cents","type":"long"}]},
+        {"type":"record","name":"Withdrawal","fields":[{"name":"cents","type":"long"}]}]}]}"#;
+    let sample = Sample::avro(schema, b"\x02\x0e");
+    assert_eq!(sample.value::<Outer<Amount>>().event.cents, 7);
+    assert_eq!(sample.value::<Outer<Movement>>().event, Movement::Withdrawal { cents: 7 });
+}
+
 #[derive(Debug, PartialEq, Deserialize)]
 struct Envelope {
     event: Event,
