@@ -40,15 +40,20 @@ pub(crate) struct RowFlattener {
     /// The slots that a field path names, each with the column of that path. Such a path means the top-level
     /// field, even if a nested field has the same joined name.
     literal_slots: BTreeMap<usize, usize>,
+    /// The slots that fill key columns by their names, each with its column.
+    key_columns: BTreeMap<usize, usize>,
     /// Whether a column stores the unmapped fields, so that a field whose slot is filled is not lost.
     keeps_unmapped: bool,
     /// Whether an object that is null also stays unmapped, so that it clears the fields that were merged into it.
     keeps_nulls: bool,
 }
 
-/// A nested field whose joined name is the top-level field that the path of a column names.
+/// A nested field whose joined name is that of another field, although only one of them can fill a column.
 pub(crate) struct NameClash<'b> {
     pub(crate) column: usize,
+    /// Whether the two fields differ, and compete for a key column. Otherwise, the column's path names a
+    /// top-level field.
+    pub(crate) is_for_key: bool,
     /// The path of the nested field in the row.
     pub(crate) path: Vec<Cow<'b, str>>,
 }
@@ -58,13 +63,22 @@ impl RowFlattener {
     pub(crate) fn new<T: Table>(mapping: &Mapping<T>) -> Option<Self> {
         let named =
             |(slot, projection): &(usize, Projection)| (mapping.slots[*slot].clone(), projection.clone());
+        let separator = mapping.section.flatten.clone()?;
+
+        let literal_slots = literal_slots(mapping);
+        let by_name = |column: &usize| match mapping.sources[*column] {
+            Some(ColumnSource::Field(slot)) if !literal_slots.contains_key(&slot) => Some((slot, *column)),
+            _ => None,
+        };
+
         Some(Self {
-            separator: mapping.section.flatten.clone()?,
+            separator,
+            key_columns: mapping.key.iter().filter_map(by_name).collect(),
             slots: mapping.slots.iter().cloned().zip(0..).collect(),
             matcher: mapping.matcher.clone(),
             projections: mapping.projections.iter().map(named).collect(),
             key_slots: mapping.key_fields_in_value.iter().map(|(_, slot)| *slot).collect(),
-            literal_slots: literal_slots(mapping),
+            literal_slots,
             keeps_nulls: mapping.section.merges_into_rows(),
             keeps_unmapped: matches!(mapping.unknown, UnknownFieldPolicy::Column(_)),
         })
@@ -127,8 +141,15 @@ impl RowFlattener {
             );
         }
 
-        let mut row =
-            FlatteningPass { flattener: self, schema, fields, is_taken, nulls: Vec::new(), clash: None };
+        let mut row = FlatteningPass {
+            flattener: self,
+            schema,
+            fields,
+            arena,
+            is_taken,
+            nulls: Vec::new(),
+            clash: None,
+        };
         for (name, rest) in closed {
             let projection =
                 self.projections.iter().find(|(other, _)| *other == name).map(|(_, parts)| parts);
@@ -169,6 +190,7 @@ struct FlatteningPass<'s, 'b> {
     flattener: &'s RowFlattener,
     schema: Option<&'b Schema>,
     fields: &'s mut RowFields<'b>,
+    arena: &'b RecordArena,
     is_taken: &'s dyn Fn(&str) -> bool,
     /// The slots below objects that are null. They become null, or an upsert would keep their old values.
     nulls: Vec<usize>,
@@ -244,7 +266,13 @@ impl<'b> FlatteningPass<'_, 'b> {
             return Ok(self.open(name, node, projection)?.filter(|_| !(self.is_taken)(name)));
         };
 
-        if self.flattener.keeps_unmapped && self.fields.values[slot].is_some() {
+        if let Some(first) = self.fields.values[slot].filter(|_| self.flattener.keeps_unmapped) {
+            if let Some(&column) = self.flattener.key_columns.get(&slot)
+                && node.raw != "null"
+                && node.raw != self.arena.json(first.value)
+            {
+                self.clash.get_or_insert(NameClash { column, is_for_key: true, path: Vec::new() });
+            }
             return Ok(Some(UnmappedFieldPart::Whole(node.raw)));
         }
 
@@ -253,7 +281,7 @@ impl<'b> FlatteningPass<'_, 'b> {
             if projection == Some(&Projection::All) {
                 return Ok(None);
             }
-            self.clash.get_or_insert(NameClash { column: *column, path: Vec::new() });
+            self.clash.get_or_insert(NameClash { column: *column, is_for_key: false, path: Vec::new() });
         }
 
         let schema = node.schema.or_else(|| self.schema?.field(name));

@@ -112,10 +112,17 @@ impl<'b> RowBuilder<'b> {
 fn describe_clash<T: Table>(step: &RowStep<'_, '_, T>, clash: &NameClash<'_>) -> String {
     let names = Vec::from_iter(clash.path.iter().map(|name| name.clone().into_owned()));
     let nested = if step.is_at_top() { FieldPath::Record(Path::Value(names)) } else { FieldPath::Row(names) };
+    let entry = step.mapping.entry_name(clash.column);
+
+    if clash.is_for_key {
+        return format!(
+            "flatten gives its name to {nested} and to another field, which has a different value. Write the \
+             path of the one that identifies the row in {entry}"
+        );
+    }
     format!(
         "its field path names a top-level field, but flatten gives the nested field {nested} the same name. To store \
-         the nested field here, write its path in {}. Otherwise map it to another column by that path",
-        step.mapping.entry_name(clash.column)
+         the nested field here, write its path in {entry}. Otherwise map it to another column by that path"
     )
 }
 

@@ -5,6 +5,7 @@ use super::case::{Case, kv, v};
 cases!(
     null_object_does_not_clear_a_column_whose_path_avoids_it,
     nested_field_with_the_name_of_a_path_needs_a_decision,
+    two_fields_with_the_name_of_a_key_column_must_agree,
     csv_line_with_half_of_the_names_needs_a_decision,
     single_name_counts_only_where_a_header_would_be,
 );
@@ -37,6 +38,29 @@ fn nested_field_with_the_name_of_a_path_needs_a_decision() -> Case {
     .advice(["the nested field value.user.agent"])
     .rows("SELECT agent, other FROM nested", ["Oda|null"])
     .rows("SELECT agent, other FROM apart", ["null|Oda"])
+}
+
+fn two_fields_with_the_name_of_a_key_column_must_agree() -> Case {
+    let mapping = |options: &str| {
+        format!(
+            "{{ mode = 'upsert', key_from = 'value', delete = 'none', flatten = '_', \
+             unknown_fields = 'column:extra', columns.extra.optional = true{options} }}"
+        )
+    };
+    Case::variants(
+        "CREATE TABLE {t} (user_id integer PRIMARY KEY, extra json)",
+        &[
+            ("unsaid", &mapping("")),
+            ("flat", &mapping(", columns.user_id = 'value.user_id'")),
+            ("nested", &mapping(", columns.user_id = 'value.user.id'")),
+        ],
+        &[v(r#"{"user_id":1,"user":{"id":1}}"#), v(r#"{"user_id":2,"user":{"id":3}}"#)],
+    )
+    .bad([("unsaid", 0, 1, "ambiguous", Some("user_id"))])
+    .advice(["flatten gives its name to value.user.id"])
+    .rows("SELECT user_id FROM unsaid", ["1"])
+    .rows("SELECT user_id FROM flat ORDER BY user_id", ["1", "2"])
+    .rows("SELECT user_id FROM nested ORDER BY user_id", ["1", "3"])
 }
 
 fn csv_line_with_half_of_the_names_needs_a_decision() -> Case {
