@@ -20,16 +20,33 @@ impl<T: Table> Mapping<T> {
     pub(crate) fn has_source_version(&self) -> bool {
         // `__ts_ms` is the time at which the connector processed the event, which is valid for snapshots too.
         let is_added = |name: &str| name.starts_with("__") && !name.starts_with("__ts_");
-        let is_from_source = |source: &ColumnSource| match source {
-            ColumnSource::Field(slot) => is_added(&self.slots[*slot]),
-            ColumnSource::Header(name) => is_added(name),
-            ColumnSource::Value(path) => path
-                .first()
-                .is_some_and(|name| is_added(name) || (name == "source" && self.reads_envelopes())),
+        let is_in_block = |source: &ColumnSource| matches!(source, ColumnSource::Value(path) if path.first().is_some_and(|name| name == "source"));
+
+        self.has_version_from(is_added)
+            || (self.reads_envelopes() && self.version_sources().iter().any(is_in_block))
+    }
+
+    /// Returns whether the version is the log position in a flattened event of Postgres or Oracle.
+    pub(crate) fn has_flattened_statement_position(&self) -> bool {
+        const POSITIONS: [&str; 4] = ["__lsn", "__source_lsn", "__scn", "__source_scn"];
+
+        self.has_version_from(|name| POSITIONS.contains(&name))
+    }
+
+    /// Returns whether the version comes from a header, or from a top-level field, with a matching name.
+    fn has_version_from(&self, matches: impl Fn(&str) -> bool) -> bool {
+        let is_match = |source: &ColumnSource| match source {
+            ColumnSource::Field(slot) => matches(&self.slots[*slot]),
+            ColumnSource::Header(name) => matches(name),
+            ColumnSource::Value(path) => path.first().is_some_and(|name| matches(name)),
             _ => false,
         };
+        self.version_sources().iter().any(is_match)
+    }
+
+    fn version_sources(&self) -> &[ColumnSource] {
         let source = self.merge.version.and_then(|column| self.sources[column].as_ref());
-        source.is_some_and(|source| source.each().iter().any(is_from_source))
+        source.map_or(&[], ColumnSource::each)
     }
 
     /// Returns whether `op` and `source` belong to a change event, instead of being fields of the row.
@@ -57,8 +74,8 @@ impl<T: Table> Mapping<T> {
     pub(crate) fn hidden_snapshot_warning(&self) -> Diagnostic {
         let place = format!("option newer of table {}", self.table.display());
         let text = format!(
-            "{place}: the sampled events have no __op, so snapshot events cannot be recognized. A change \
-             that is in progress when a snapshot begins can then be lost"
+            "{place}: the sampled events have no __op, so snapshot events cannot be recognized. A new \
+             snapshot then leaves the rows alone whose stored versions are higher, as after a failover"
         );
         Diagnostic::warning("hidden_snapshots", text)
             .about(place)

@@ -346,7 +346,7 @@ impl<'r> MappingSample<'r> {
         warnings.extend(self.misread_values.warnings(mapping));
         warnings.extend(self.notations.warnings(mapping));
         warnings.extend(self.binlog_changes.warning(topic, mapping));
-        if self.hides_snapshots {
+        if self.hides_snapshots && !mapping.has_flattened_statement_position() {
             warnings.push(mapping.hidden_snapshot_warning());
         }
         warnings.extend(self.lost_cascades.clone());

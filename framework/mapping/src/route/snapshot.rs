@@ -60,6 +60,21 @@ impl<T: Table> RowStep<'_, '_, T> {
             && self.operation().or_else(|| self.snapshot_mark()).is_none()
     }
 
+    /// Notes a doubt if this may be a snapshot event whose position would keep a later change from its row.
+    #[inline]
+    pub(crate) fn doubt_hidden_snapshot(&self, column: usize) {
+        if self.mapping.has_flattened_statement_position() && self.hides_snapshots() {
+            self.doubt_column(column, || {
+                "the event has no __op, so it may be part of a snapshot, whose log position can be higher \
+                 than that of a later change. Add op to add.fields in the source connector's \
+                 ExtractNewRecordState transform. Until the sink has read the events without it, replace the \
+                 option newer with mode = \"upsert\". Events are then applied in the order of their partition, \
+                 even older ones"
+                    .to_owned()
+            });
+        }
+    }
+
     /// Returns whether this is the first event of its table in an initial or a blocking snapshot.
     pub(crate) fn begins_snapshot(&self) -> bool {
         matches!(self.snapshot_mark(), Some("first" | "first_in_data_collection"))

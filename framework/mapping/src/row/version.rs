@@ -22,6 +22,7 @@ impl<'b> RowBuilder<'b> {
     ) -> RecordResult {
         let Some(snapshot) = step.snapshot_version(column, self.cells[column]) else {
             // This is an ordinary change, which has its own version.
+            step.doubt_hidden_snapshot(column);
             self.clears_version = false;
             self.check(step)?;
             return self.read_version(step, column);

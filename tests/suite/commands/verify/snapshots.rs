@@ -25,11 +25,11 @@ async fn an_update_that_was_lost_to_a_snapshot_is_found_and_repaired<P: TestData
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.number("SELECT count(*) FROM t WHERE n = 1 AND __lsn = 40").await, 1);
 
-    let warning = "snapshot events cannot be recognized";
-    assert!(!command(&pipeline, "check").await.1.contains(warning));
+    let finding = "the event has no __op";
+    assert!(!command(&pipeline, "check").await.1.contains(finding));
     pipeline
         .kafka
         .produce(&pipeline.topic, [Record::to(0).key("3").value(r#"{"n":0,"__lsn":60,"__deleted":"false"}"#)])
         .await;
-    assert!(command(&pipeline, "check").await.1.contains(warning));
+    assert!(command(&pipeline, "check").await.1.contains(finding));
 }

@@ -14,6 +14,7 @@ cases!(
     a_required_pg_lsn_is_cleared_by_a_snapshot only postgres "only Postgres has this type",
     flattened_snapshot_events_are_recognized,
     flattened_snapshot_events_are_recognized_in_plain_json,
+    a_position_of_postgres_or_oracle_needs_the_operation,
     reading_the_topic_again_repairs_a_row_with_a_snapshot_position,
     a_version_from_the_row_also_applies_to_snapshots,
 );
@@ -128,6 +129,30 @@ fn flattened_snapshot_events_are_recognized() -> Case {
 
 fn flattened_snapshot_events_are_recognized_in_plain_json() -> Case {
     flattened(r#""unknown_fields":"ignore""#)
+}
+
+fn a_position_of_postgres_or_oracle_needs_the_operation() -> Case {
+    let mapping = |field: &str, option: &str| {
+        format!("{{ {option}, delete = 'none', unknown_fields = 'ignore', columns.v = 'value.{field}' }}")
+    };
+    let event = |n: i32, v: i32| kv("1", &json!({ "n": n, "__lsn": v, "__scn": v, "__v": v }).to_string());
+    Case::variants(
+        "CREATE TABLE {t} (id integer PRIMARY KEY, n integer, v bigint)",
+        &[
+            ("lsn", &mapping("__lsn", "newer = 'v'")),
+            ("scn", &mapping("__scn", "newer = 'v'")),
+            ("in_order", &mapping("__lsn", "mode = 'upsert'")),
+            ("counted", &mapping("__v", "newer = 'v'")),
+        ],
+        &[event(0, 50), event(1, 40)],
+    )
+    .bad(
+        [("lsn", 0), ("lsn", 1), ("scn", 0), ("scn", 1)]
+            .map(|(topic, offset)| (topic, 0, offset, "ambiguous", Some("v"))),
+    )
+    .advice(["Add op to add.fields", r#"replace the option newer with mode = "upsert""#])
+    .rows("SELECT n FROM in_order", ["1"])
+    .rows("SELECT n FROM counted", ["0"])
 }
 
 fn reading_the_topic_again_repairs_a_row_with_a_snapshot_position() -> Case {
