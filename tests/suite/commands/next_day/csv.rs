@@ -53,6 +53,15 @@ async fn a_header_with_an_empty_or_another_name_is_skipped() {
 }
 
 #[tokio::test]
+async fn a_header_above_the_empty_columns_of_a_spreadsheet_is_skipped() {
+    let lines = ["name,,total,,", "Alma,,12,,", "name,,total,,\nBris,,9,,"];
+    assert_eq!(stored(&lines, "", "total").await, ["12", "9"]);
+    assert_eq!(stored(&lines, "--csv-fields name,a,total,b,c", "total").await, ["12", "9"]);
+
+    assert_eq!(stored(&["Alma,Ulm,,", "Bris,Bonn,,"], "", "column_2").await, ["'Ulm'", "'Bonn'"]);
+}
+
+#[tokio::test]
 async fn a_first_line_with_an_empty_value_is_data() {
     let lines = [",Alma,Ulm", "1,Bris,Bonn"];
     assert_eq!(stored(&lines, "", "column_2").await, ["'Alma'", "'Bris'"]);

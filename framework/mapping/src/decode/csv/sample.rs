@@ -135,9 +135,9 @@ impl CsvFormat {
     }
 
     /// Returns a header. Skipping a line of data would lose it, so a header must begin its partition, and
-    /// consist of distinct words, apart from an empty first name. One of the words must be the name of its field,
-    /// or stand above a field that otherwise has only numbers or dates. If the user has named the fields, the
-    /// latter counts only beside an empty name.
+    /// consist of distinct words. The first name may be empty, and so may that of a field which is always
+    /// empty. One of the words must be the name of its field, or stand above a field that otherwise has only
+    /// numbers or dates. If the user has named the fields, the latter counts only beside an empty first name.
     fn find_header(&self, records: &[Record<'_>], has_names: bool) -> Option<CsvLine<'static>> {
         let lines = self.complete_lines(records);
         let is_word = |text: &str| {
@@ -164,7 +164,11 @@ impl CsvFormat {
             };
 
             let width = self.fields.len();
-            let has_words = first.len() == width && words.len() + usize::from(begins_empty) == width;
+            let is_unused = |nth: &usize| {
+                first[*nth].non_empty().is_none() && lines.iter().all(|line| line[*nth].non_empty().is_none())
+            };
+            let has_words = first.len() == width
+                && words.len() + usize::from(begins_empty) + (1..width).filter(is_unused).count() == width;
             let owned = |value: &SampledValue<'_>| value.text.as_deref().map(|text| text.to_owned().into());
             (has_words && (0..width).any(is_name)).then(|| first.iter().map(owned).collect())
         })
