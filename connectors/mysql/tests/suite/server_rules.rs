@@ -178,6 +178,8 @@ async fn login_without_tls_on_a_unix_socket_is_reported_with_a_fix_on_mysql() {
     let encryption = connect(database.url(), "").await.unwrap();
     assert!(encryption.starts_with("TLSv1."), "{encryption}");
 
+    // The server would accept a password that it has cached.
+    database.execute_as_root("FLUSH PRIVILEGES").await;
     let plain = connect(database.url(), "&ssl-mode=DISABLED").await;
     let wrong = connect(&database.url().replace(":ordinary@", ":wrong@"), "").await.unwrap_err();
     let advice = "Remove ssl-mode=DISABLED from the target's url";
