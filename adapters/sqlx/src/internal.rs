@@ -36,6 +36,10 @@ pub fn classify(error: &(dyn Error + 'static), read: ServerErrorReader) -> Optio
         sqlx::Error::Database(error) => read(&**error).map(DriverError::Server),
         sqlx::Error::RowNotFound => Some(DriverError::NoRow),
         sqlx::Error::Encode(_) | sqlx::Error::InvalidArgument(_) => Some(DriverError::InvalidValue),
+        #[cfg(feature = "mysql")]
+        error if oncesink::Failure::of_driver(error).is_invalid_statement() => {
+            Some(DriverError::InvalidStatement)
+        }
         sqlx::Error::Io(_)
         | sqlx::Error::Tls(_)
         | sqlx::Error::Protocol(_)

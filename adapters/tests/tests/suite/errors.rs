@@ -21,6 +21,9 @@ async fn errors_of_the_driver_are_classified<A: Adapter>() {
     assert_eq!(send(&[&apply(4), "fail: reject"]).await, Ok(Rejected("rejected:refused")));
     assert_eq!(send(&[&format!("ignore nested: {DUPLICATE}"), &apply(5)]).await, Ok(Applied));
     assert!(send(&[&apply(6), "SELEC 1"]).await.unwrap_err().contains("invalid statement"));
+    if A::IS_MYSQL {
+        assert!(send(&["bind once: SELECT ?, ?"]).await.unwrap_err().contains("call bind"));
+    }
 
     assert_eq!(fixture.applied().await, [5]);
 }

@@ -59,6 +59,7 @@ pub(crate) async fn run_steps<A: Adapter>(
             Some(("time out", sql)) => timeout(PATIENCE, A::run(tx, sql)).await??,
             Some(("cancel", "begin")) => A::cancel_begin(tx).await,
             Some(("cancel", "commit")) => A::cancel_commit(tx).await?,
+            Some(("bind once", sql)) => A::run_with_zeros(tx, sql, 1).await?,
             Some(("emit", text)) => A::emit(tx, text).await?,
             Some(("fail", "no row")) => return Err(A::no_row()),
             Some(("fail", "panic")) => panic!("on purpose"),

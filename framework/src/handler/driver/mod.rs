@@ -91,6 +91,9 @@ pub enum DriverError {
     NoRow,
     /// The driver cannot encode the value of a parameter. The record is bad.
     InvalidValue,
+    /// The driver has refused to send a statement, for example because a parameter is not bound. The record
+    /// is tried once more, and its partition then stops.
+    InvalidStatement,
 }
 
 /// Does the same as [`standard::emit`] in a transaction of the driver `D`, as in

@@ -12,8 +12,9 @@ use crate::model::error::{Class, DataError, Failure, FailureCause, Reason, SinkE
 use crate::model::store::operator_rules::CommandError;
 use crate::model::suspicion::SuspectedCause;
 
-/// sqlx has no variant for this error, so only its text identifies it.
+// sqlx has no variants for these errors, so only their texts identify them.
 const TOO_MANY_PARAMETERS: &str = "too many arguments for query";
+const WRONG_PARAMETER_COUNT: &str = "prepared statement expected ";
 
 impl From<sqlx::Error> for Failure {
     fn from(error: sqlx::Error) -> Self {
@@ -55,6 +56,10 @@ impl Failure {
                 let message = "a statement has more than the 65,535 parameters that the database allows";
                 let failure = Self { session_alive: true, ..Self::new(Class::SickObject, message) };
                 failure.suspecting(SuspectedCause::Unexplained, "too_many_parameters", None)
+            }
+            // The driver has only prepared the statement, so the session is unaffected.
+            sqlx::Error::Protocol(message) if message.starts_with(WRONG_PARAMETER_COUNT) => {
+                Self { session_alive: true, ..Self::new(Class::StaleCatalog, message) }.of_invalid_statement()
             }
             // A value that cannot be bound is a data error.
             sqlx::Error::Encode(_) | sqlx::Error::InvalidArgument(_) => {
