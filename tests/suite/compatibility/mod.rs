@@ -11,6 +11,7 @@ mod moving;
 mod offline;
 mod operations;
 mod place;
+mod remembered;
 mod schema;
 mod session;
 mod stored;

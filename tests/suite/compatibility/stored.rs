@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::events::Events;
 use super::moved::Moved;
 use super::operations::Operations;
+use super::remembered::Remembered;
 use super::session::{AFTER, BEFORE, Session};
 use super::stray_commit::StrayCommit;
 use super::{recorded, version_to_record};
@@ -185,6 +186,21 @@ async fn continue_after_stray_commit() {
     }
 }
 
+async fn continue_with_remembered_facts(kind: &'static str) {
+    let dump = format!("{kind}.remembered.sql");
+    if let Some(version) = new_version() {
+        let scenario = Remembered::new(kind).await;
+        scenario.fill().await;
+        write(&version.join(&dump), scenario.place.dump().await, &scenario.words().await);
+    }
+
+    for version in versions_with(&dump) {
+        let scenario = Remembered::new(kind).await;
+        scenario.place.load(&read(&version.join(&dump), &scenario.words().await)).await;
+        scenario.finish().await;
+    }
+}
+
 mod redis {
     #[tokio::test(flavor = "multi_thread")]
     async fn pauses_events_and_dead_letters_of_earlier_versions_stay_in_force() {
@@ -198,6 +214,11 @@ mod redis {
 }
 
 mod postgres {
+    #[tokio::test(flavor = "multi_thread")]
+    async fn keys_new_fields_and_overridden_offsets_of_earlier_versions_stay_in_force() {
+        super::continue_with_remembered_facts("postgres").await;
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn pauses_events_and_dead_letters_of_earlier_versions_stay_in_force() {
         super::continue_operations("postgres").await;
@@ -220,6 +241,11 @@ mod postgres {
 }
 
 mod mysql {
+    #[tokio::test(flavor = "multi_thread")]
+    async fn keys_new_fields_and_overridden_offsets_of_earlier_versions_stay_in_force() {
+        super::continue_with_remembered_facts("mysql").await;
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn pauses_events_and_dead_letters_of_earlier_versions_stay_in_force() {
         super::continue_operations("mysql").await;
@@ -247,6 +273,11 @@ mod mysql {
 }
 
 mod sqlite {
+    #[tokio::test(flavor = "multi_thread")]
+    async fn keys_new_fields_and_overridden_offsets_of_earlier_versions_stay_in_force() {
+        super::continue_with_remembered_facts("sqlite").await;
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn pauses_events_and_dead_letters_of_earlier_versions_stay_in_force() {
         super::continue_operations("sqlite").await;
