@@ -38,11 +38,7 @@ pub(super) fn classify_borrowed(error: &sqlx::Error) -> Failure {
                 None => Failure::new(Class::Transient, "an error from another database driver"),
             },
         },
-        // A value that cannot be bound is a data error, and the driver's message may quote it.
-        sqlx::Error::Encode(_) | sqlx::Error::InvalidArgument(_) => {
-            Failure::new(Class::BadRecord, "a value cannot be sent to the database")
-        }
-        error => Failure::new(Class::Transient, error.to_string()),
+        error => Failure::of_driver(error),
     }
 }
 
