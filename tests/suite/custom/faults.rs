@@ -12,7 +12,7 @@ use super::bank::{Bank, BankDatabase, Calls, Payment, Sql, in_time};
 use crate::harness::{on_all, on_pooler};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[slow_on(sqlite)]
     a_bug_stops_only_its_partition_at_its_record,
     #[ignore = "slow"]
     retries_of_a_hanging_call_get_a_shorter_timeout,

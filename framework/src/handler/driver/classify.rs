@@ -40,7 +40,7 @@ fn of_handler<D: Driver>(cause: &(dyn Error + 'static)) -> Option<Failure> {
         DriverError::NoRow => classify_missing_row(sqlx::Error::RowNotFound.into()),
         DriverError::InvalidValue => sqlx::Error::InvalidArgument(String::new()).into(),
         DriverError::InvalidStatement => {
-            Failure::new(Class::StaleCatalog, describe(cause)).with_live_session().of_invalid_statement()
+            Failure::new(Class::Transient, describe(cause)).of_invalid_statement()
         }
     })
 }

@@ -57,9 +57,9 @@ impl Failure {
                 let failure = Self { session_alive: true, ..Self::new(Class::SickObject, message) };
                 failure.suspecting(SuspectedCause::Unexplained, "too_many_parameters", None)
             }
-            // The driver has only prepared the statement, so the session is unaffected.
+            // The driver has sent nothing, but waits for a result before each later statement of the session.
             sqlx::Error::Protocol(message) if message.starts_with(WRONG_PARAMETER_COUNT) => {
-                Self { session_alive: true, ..Self::new(Class::StaleCatalog, message) }.of_invalid_statement()
+                Self::new(Class::Transient, message).of_invalid_statement()
             }
             // A value that cannot be bound is a data error.
             sqlx::Error::Encode(_) | sqlx::Error::InvalidArgument(_) => {
