@@ -115,7 +115,7 @@ impl Place {
 /// Turns the hexadecimal literals of a MySQL dump into strings where they hold plain text, so that the names in
 /// them can be replaced by placeholders.
 fn with_readable_literals(line: &str) -> String {
-    let is_plain = |byte: &u8| byte.is_ascii_graphic() && !b"'\\".contains(byte);
+    let is_plain = |byte: &u8| (b' '..=b'~').contains(byte) && !b"'\\".contains(byte);
     let readable = |piece: &str| {
         let digits = piece.strip_prefix("0x")?.trim_end_matches([',', ')']);
         let text =

@@ -75,7 +75,7 @@ impl Remembered {
 
         self.run("pause boats --reason repairs", 0).await;
         self.let_another_program_read_ahead().await;
-        self.run("reset visits --to stored --reason console", 0).await;
+        self.run("reset visits @visits@ --to stored --reason console", 0).await;
     }
 
     /// Checks that everything that [`Self::fill`] has left is still in force.
@@ -112,6 +112,11 @@ impl Remembered {
     pub(super) async fn words(&self) -> Vec<(String, String)> {
         let mut words = self.place.words();
         words.push(("@cluster@".to_owned(), self.kafka.cluster_id().await));
+
+        // The note of an overridden offset has a hash in place of its topic.
+        let hash = hex::encode(&openssl::sha::sha256(self.visits.as_bytes())[..8]);
+        words.push(("@hash of visits@".to_owned(), hash));
+
         for (name, topic) in [("boats", &self.boats), ("visits", &self.visits)] {
             words.push((format!("@id of {name}@"), self.kafka.topic_id(topic).await));
             words.push((format!("@{name}@"), topic.clone()));
