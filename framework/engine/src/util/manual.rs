@@ -57,7 +57,7 @@ sections! {
     RECORDS_WITHOUT_ROWS: "guides/filtering-and-routing.md", Heading("Records without rows");
     NULL_OBJECTS: "guides/json.md", Heading("Null objects");
     OTHER_CHANGE_EVENTS: "guides/other-change-events.md", Whole;
-    CANAL: "guides/other-change-events.md", Anchor("canal");
+    CHANGES_THAT_A_COPY_MISSES: "guides/other-change-events.md", Anchor("changes-that-a-copy-misses");
     OUTBOX: "guides/outbox.md", Whole;
     EXPIRY: "guides/redis.md", Heading("Expiry");
     EXPIRY_FROM_THE_RECORD: "guides/redis.md", Anchor("an-expiry-from-the-record");

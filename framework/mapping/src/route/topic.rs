@@ -10,7 +10,7 @@
 
 use std::collections::BTreeSet;
 
-use oncesink_engine::internal::manual::{CANAL, FILTERING_CHANGE_EVENTS};
+use oncesink_engine::internal::manual::{CHANGES_THAT_A_COPY_MISSES, FILTERING_CHANGE_EVENTS};
 use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Record};
@@ -304,9 +304,9 @@ impl<T: Table> TopicRoutes<T> {
         let field_paths = self.sections.iter().flat_map(|section| section.when().field_paths());
         let field_paths: BTreeSet<String> = field_paths.map(ToString::to_string).collect();
         let advice: &str = match value.and_then(|value| change_tool(value.node().raw)) {
-            Some("Canal") => &format!(
-                "Correct the condition, or add a mapping. Skipping an event of Canal can hide a change, so see \
-                 {CANAL}"
+            Some(tool) => &format!(
+                "Correct the condition, or add a mapping. Skipping an event of {tool} can hide a change, so see \
+                 {CHANGES_THAT_A_COPY_MISSES}"
             ),
             _ if is_delete => &format!(
                 "It is a delete, which can lack the old values of its row. See {FILTERING_CHANGE_EVENTS}"
