@@ -123,6 +123,7 @@ impl<'s> ColumnTypeEvidence<'s> {
             return Err("this is a Debezium change event; set format = \"debezium\"".to_owned());
         }
 
+        let top_names = Vec::from_iter(top.iter().map(|(name, _)| name.clone()));
         let mut waiting: Vec<_> = top
             .into_iter()
             .rev()
@@ -136,7 +137,15 @@ impl<'s> ColumnTypeEvidence<'s> {
                 continue;
             }
 
-            let (inner, naming) = (self.fields(&nodes), self.section.naming);
+            // A column for the whole union would end its flattening, and leave those of its fields empty.
+            let is_flattened_union = self.is_flattened_union(&name, &nodes, &top_names);
+            let inner = if is_flattened_union {
+                self.fields(&Vec::from_iter(nodes.iter().map(|node| JsonNode { schema: None, ..*node })))
+            } else {
+                self.fields(&nodes)
+            };
+
+            let naming = self.section.naming;
             let column_name = naming.column_name(&name);
             let is_its_column = |column: &String| naming.column_name(column) == column_name;
             let is_open = self.flattener.is_some_and(|flattener| flattener.opens(&name));
@@ -152,6 +161,7 @@ impl<'s> ColumnTypeEvidence<'s> {
                 Some(joint) => waiting.extend(inner.into_iter().rev().map(|(inner, nodes)| {
                     (below(used, &inner), format!("{name}{joint}{inner}"), nodes, depth + 1)
                 })),
+                None if is_flattened_union => {}
                 // Two fields with the same flattened name get one column, and their record is rejected when
                 // it is written.
                 None if columns.iter().any(|column: &NewColumn| column.name == column_name) => {}
@@ -163,6 +173,15 @@ impl<'s> ColumnTypeEvidence<'s> {
             }
         }
         Err(format!("its rows have more than {COLUMNS_MAX} fields"))
+    }
+
+    /// Returns whether a field is a union, whose schema declares no fields, and the table has a column below
+    /// its name that none of the `top_names` fills.
+    fn is_flattened_union(&self, name: &str, nodes: &[JsonNode<'s>], top_names: &[String]) -> bool {
+        let is_union = nodes.iter().any(|node| node.schema.is_some_and(|schema| schema.hides_type_names));
+        let is_nested =
+            |joined: String| !top_names.iter().any(|top| self.section.naming.matches(top, &joined));
+        is_union && self.flattener.is_some_and(|flattener| flattener.names_below(name).any(is_nested))
     }
 
     /// Returns the columns to add to an existing table. `is_taken` returns whether another mapping uses a

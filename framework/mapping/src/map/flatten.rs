@@ -95,6 +95,11 @@ impl RowFlattener {
             .chain(similar)
     }
 
+    /// Returns the joined names of the slots that the fields of an object with this name would fill.
+    pub(crate) fn names_below(&self, name: &str) -> impl Iterator<Item = String> {
+        self.slots_below(name).map(move |(rest, _)| [name, &self.separator, rest].concat())
+    }
+
     /// Returns whether an object with this name has fields that fill slots.
     pub(crate) fn opens(&self, name: &str) -> bool {
         self.slots_below(name).next().is_some()

@@ -55,6 +55,7 @@ cases! {
         upsert_without_delete_option on Postgres,
         upsert_without_unique_index on Postgres,
         avro_without_registry_url on Postgres,
+        new_field_of_a_flattened_union on Postgres,
         change_events_without_format on Postgres,
         truncate_event on Postgres,
         decimal_in_base64 on Postgres,
