@@ -25,7 +25,7 @@ use crate::decode::json;
 use crate::decode::object::FieldValue;
 use crate::decode::schema::{LogicalType, Schema};
 use crate::table::column::Table;
-use crate::value::Value;
+use crate::value::{Value, is_same};
 
 /// Flattens the rows of one table mapping.
 #[derive(Debug)]
@@ -274,7 +274,7 @@ impl<'b> FlatteningPass<'_, 'b> {
         if let Some(first) = self.fields.values[slot].filter(|_| self.flattener.keeps_unmapped) {
             if let Some(&column) = self.flattener.key_columns.get(&slot)
                 && node.raw != "null"
-                && node.raw != self.arena.json(first.value)
+                && !is_same(node.raw, self.arena.json(first.value))
             {
                 self.clash.get_or_insert(NameClash { column, is_for_key: true, path: Vec::new() });
             }

@@ -165,6 +165,11 @@ pub fn text(raw: &str) -> Result<Cow<'_, str>, ConversionError> {
     if raw.starts_with('"') { string::unescape(raw) } else { Err(wrong_type(raw)) }
 }
 
+/// Returns whether two JSON values are equal. A number equals its text.
+pub(crate) fn is_same(one: &str, other: &str) -> bool {
+    text(one).unwrap_or(Cow::Borrowed(one)) == text(other).unwrap_or(Cow::Borrowed(other))
+}
+
 /// Parses the JSON value `true` or `false`.
 ///
 /// # Errors

@@ -54,7 +54,7 @@ fn two_fields_with_the_name_of_a_key_column_must_agree() -> Case {
             ("flat", &mapping(", columns.user_id = 'value.user_id'")),
             ("nested", &mapping(", columns.user_id = 'value.user.id'")),
         ],
-        &[v(r#"{"user_id":1,"user":{"id":1}}"#), v(r#"{"user_id":2,"user":{"id":3}}"#)],
+        &[v(r#"{"user_id":1,"user":{"id":"1"}}"#), v(r#"{"user_id":2,"user":{"id":3}}"#)],
     )
     .bad([("unsaid", 0, 1, "ambiguous", Some("user_id"))])
     .advice(["flatten gives its name to value.user.id"])

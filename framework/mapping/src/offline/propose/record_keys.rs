@@ -5,8 +5,6 @@
 //! something else, as the number of a customer does in a topic of orders. Distinct rows would otherwise be
 //! merged.
 
-use std::borrow::Cow;
-
 use oncesink_engine::Record;
 
 use super::sample::SampledField;
@@ -20,7 +18,7 @@ use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::dialect::types::ColumnType;
 use crate::table::column::{AcceptedValueKind, Column, Table};
-use crate::value;
+use crate::value::is_same;
 
 pub(super) const KEY_COLUMN: &str = "kafka_key";
 
@@ -217,9 +215,4 @@ fn decode_keys<'k>(records: &[Record<'k>], arena: &'k RecordArena) -> Option<Vec
         None => Some(RecordKey::None),
     };
     records.iter().map(decode).collect()
-}
-
-/// Returns whether two JSON values are equal. A number equals its text.
-fn is_same(one: &str, other: &str) -> bool {
-    value::text(one).unwrap_or(Cow::Borrowed(one)) == value::text(other).unwrap_or(Cow::Borrowed(other))
 }
