@@ -259,15 +259,21 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
         if !csv.null_in_text {
             self.add_option("null_in_text = false", "a text column stores that marker as it is");
         }
+        let has_given_names = !self.request.csv_fields.is_empty();
         let note = if csv.header == CsvHeaderPolicy::Skip {
             self.keys.push("header = \"skip\"\n".to_owned());
-            "a line that consists of the names in fields is taken for a header, and is skipped"
+            if has_given_names {
+                "a line that consists of the names in fields is taken for a header, and is skipped"
+            } else {
+                "the names in fields come from a first line, which is taken for a header and skipped. If it is \
+                 data, repeat this command with --csv-fields"
+            }
         } else {
             "no header was recognized, so the columns are numbered; --csv-fields names them"
         };
         self.notes.push(note.to_owned());
 
-        if csv_header::skipping_keys(csv).is_some() {
+        if has_given_names && csv_header::skipping_keys(csv).is_some() {
             let note = "the first line looks like a header with other names, so a table mapping skips such lines. \
                         If that line is data, remove the mapping";
             self.notes.push(note.to_owned());
