@@ -20,7 +20,10 @@ impl<T: Table> Mapping<T> {
     pub(crate) fn has_source_version(&self) -> bool {
         // `__ts_ms` is the time at which the connector processed the event, which is valid for snapshots too.
         let is_added = |name: &str| name.starts_with("__") && !name.starts_with("__ts_");
-        let is_in_block = |source: &ColumnSource| matches!(source, ColumnSource::Value(path) if path.first().is_some_and(|name| name == "source"));
+        let is_in_block = |source: &ColumnSource| match source {
+            ColumnSource::Value(path) => path.first().is_some_and(|name| name == "source"),
+            _ => false,
+        };
 
         self.has_version_from(is_added)
             || (self.reads_envelopes() && self.version_sources().iter().any(is_in_block))
