@@ -302,7 +302,11 @@ fn lines(target: &str, becomes: &RecordOutcome, adds: &[String]) -> String {
             changes.iter().map(|change| lines(&change.target, &change.becomes, &change.adds)).collect()
         }
         RecordOutcome::Skipped => "  -> skipped\n".to_owned(),
-        RecordOutcome::Bad { reason, message, .. } => format!("  -> bad record ({reason}): {message}\n"),
+        RecordOutcome::Bad { reason, message, .. } => {
+            // Some messages begin with their code, so that operators can search the log for it.
+            let message = message.strip_prefix(&format!("{reason}: ")).unwrap_or(message);
+            format!("  -> bad record ({reason}): {message}\n")
+        }
     }
 }
 
@@ -318,5 +322,13 @@ mod tests {
         ]);
         assert_eq!(serde_json::to_string(&cells).unwrap(), r#"{"n":12345678901234567890.10,"b":"\\xff"}"#);
         assert_eq!(bytes(b"\xff\x00"), "\\xff00");
+    }
+
+    #[test]
+    fn the_code_of_a_bad_record_is_shown_once() {
+        for message in ["no_id: it has no id", "it has no id"] {
+            let bad = RecordOutcome::Bad { reason: "no_id", column: None, message: message.to_owned() };
+            assert_eq!(lines("orders", &bad, &[]), "  -> bad record (no_id): it has no id\n");
+        }
     }
 }
