@@ -214,10 +214,15 @@ async fn a_line_of_data_is_not_taken_for_a_csv_header() {
         .assert_output(&format!("{init} --csv-fields name,city && cat oncesink.sql"), 0, "\"city\" text")
         .await;
     Folder::new()
-        .assert_output(&format!("{init} --csv-fields a,b,c"), 3, "the 3 values of --csv-fields")
+        .assert_output(
+            &format!("{init} --csv-fields a,b,c"),
+            3,
+            "2 values in a line, but --csv-fields names 3",
+        )
         .await;
     pipeline.produce(&["a line of a log"]).await;
     Folder::new().assert_output(init, 3, "format = \"csv\" or \"text\"").await;
+    Folder::new().assert_output(&format!("{init} --csv-fields a,b"), 3, "the 2 values of --csv-fields").await;
 }
 
 async fn each_database_gets_its_own_group_and_keeps_it<H: TestDatabase>() {

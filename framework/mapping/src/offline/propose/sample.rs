@@ -223,6 +223,12 @@ fn explain_unreadable(why: String, records: &[Record<'_>], csv_fields: &[String]
             "{why}, and they do not look like CSV. Write a table mapping with format = \"csv\" or \"text\" \
              yourself, and preview --ddl proposes its table"
         )
+    } else if let Some(csv) = CsvFormat::detect(records, &[]) {
+        format!(
+            "its CSV has {} values in a line, but --csv-fields names {}; give one name for each value",
+            csv.fields.len(),
+            csv_fields.len()
+        )
     } else {
         format!("{why}, and they are not CSV with the {} values of --csv-fields", csv_fields.len())
     }
