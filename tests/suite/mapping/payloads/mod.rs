@@ -30,8 +30,9 @@ const GOOD_TOGETHER: usize = 24;
 const BAD_TOGETHER: usize = 6;
 
 /// The cases that the outside connector refuses at startup, each with a part of its message.
-const REFUSED_OUTSIDE: [(&str, &str); 9] = [
+const REFUSED_OUTSIDE: [(&str, &str); 10] = [
     ("add-column", "does not support unknown_fields"),
+    ("avro-similar-branches", "does not support unknown_fields"),
     ("create-table", "does not support create"),
     ("debezium-structured-times", "does not support create"),
     ("protobuf-create", "does not support create"),
