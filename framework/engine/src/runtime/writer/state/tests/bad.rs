@@ -1,6 +1,7 @@
 //! Tests how the writer handles bad records, mainly under the policies that continue after one.
 
 use super::*;
+use crate::model::error::BadRecord;
 
 /// The result of writing a batch to a simulated server: the number of transactions, and the fate of each
 /// record.

@@ -1,6 +1,9 @@
 //! Tests how many lock timeouts the other topics have to wait for when one table is locked.
 
+use std::sync::Arc;
+
 use super::*;
+use crate::model::batch::SliceBuilder;
 
 /// The partitions 0 to 2 belong to the locked table's topic.
 fn place_in_topic(partition: i32) -> TopicPartition {

@@ -2,10 +2,13 @@
 //! fence.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use proptest::prelude::*;
 
 use super::*;
+use crate::model::batch::SliceBuilder;
+use crate::model::error::BadRecord;
 
 /// The simulated system: the state machine, its loop's buffers, and a database that stores epoch, token and
 /// offset.
