@@ -13,6 +13,7 @@ use super::operations::Operations;
 use super::remembered::Remembered;
 use super::session::{AFTER, BEFORE, Session};
 use super::stray_commit::StrayCommit;
+use super::target::Target;
 use super::{recorded, version_to_record};
 
 /// Records of each partition at the end of a test.
@@ -134,14 +135,14 @@ async fn continue_operations(kind: &'static str) {
         let mut scenario = Operations::with_stored_group(kind).await;
         scenario.fill().await;
         let (shown, words) = (scenario.history().await, scenario.words().await);
-        write(&version.join(scenario.target.dump_name("operations")), scenario.target.dump().await, &words);
+        write(&version.join(Target::dump_name(kind, "operations")), scenario.target.dump().await, &words);
         write(&version.join(&history), format!("{shown:#}\n"), &words);
     }
 
     for version in versions_with(&history) {
         let mut scenario = Operations::with_stored_group(kind).await;
         let words = scenario.words().await;
-        scenario.target.load(&read(&version.join(scenario.target.dump_name("operations")), &words)).await;
+        scenario.target.load(&read(&version.join(Target::dump_name(kind, "operations")), &words)).await;
         let before: Value = serde_json::from_str(&read(&version.join(&history), &words)).expect("JSON");
         let now = scenario.history().await;
         assert!(holds(&now, &before), "{}: {now:#}\nwas {before:#}", version.display());
@@ -155,14 +156,14 @@ async fn continue_in_copy(kind: &'static str) {
         let scenario = Moved::new(kind).await;
         scenario.fill().await;
         let (shown, words) = (scenario.history().await, scenario.words().await);
-        write(&version.join(scenario.target.dump_name("moved")), scenario.target.dump().await, &words);
+        write(&version.join(Target::dump_name(kind, "moved")), scenario.target.dump().await, &words);
         write(&version.join(&history), format!("{shown:#}\n"), &words);
     }
 
     for version in versions_with(&history) {
         let scenario = Moved::new(kind).await;
         let words = scenario.words().await;
-        scenario.target.load(&read(&version.join(scenario.target.dump_name("moved")), &words)).await;
+        scenario.target.load(&read(&version.join(Target::dump_name(kind, "moved")), &words)).await;
 
         let before: Value = serde_json::from_str(&read(&version.join(&history), &words)).expect("JSON");
         let now = scenario.history().await;
@@ -187,21 +188,26 @@ async fn continue_after_stray_commit() {
 }
 
 async fn continue_with_remembered_facts(kind: &'static str) {
-    let dump = format!("{kind}.remembered.sql");
+    let dump = Target::dump_name(kind, "remembered");
     if let Some(version) = new_version() {
         let scenario = Remembered::new(kind).await;
         scenario.fill().await;
-        write(&version.join(&dump), scenario.place.dump().await, &scenario.words().await);
+        write(&version.join(&dump), scenario.target.dump().await, &scenario.words().await);
     }
 
     for version in versions_with(&dump) {
         let scenario = Remembered::new(kind).await;
-        scenario.place.load(&read(&version.join(&dump), &scenario.words().await)).await;
+        scenario.target.load(&read(&version.join(&dump), &scenario.words().await)).await;
         scenario.finish().await;
     }
 }
 
 mod redis {
+    #[tokio::test(flavor = "multi_thread")]
+    async fn overridden_offsets_and_stops_of_earlier_versions_stay_in_force() {
+        super::continue_with_remembered_facts("redis").await;
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn pauses_events_and_dead_letters_of_earlier_versions_stay_in_force() {
         super::continue_operations("redis").await;

@@ -62,11 +62,9 @@ impl Target {
     }
 
     /// Returns the name of the file that holds the dump of a scenario.
-    pub(super) fn dump_name(&self, scenario: &str) -> String {
-        match self {
-            Self::Sql(place) => format!("{}.{scenario}.sql", place.kind),
-            Self::Redis(_) => format!("redis.{scenario}.jsonl"),
-        }
+    pub(super) fn dump_name(kind: &str, scenario: &str) -> String {
+        let extension = if kind == "redis" { "jsonl" } else { "sql" };
+        format!("{kind}.{scenario}.{extension}")
     }
 
     /// Returns the statements that restore the target. A Redis command is a JSON array on one line.

@@ -13,7 +13,7 @@ use super::*;
 use crate::harness::TestDatabase;
 
 /// The last release, whose chart and manifest must stay upgradable.
-const EARLIER_COMMIT: &str = "8137cd96";
+const EARLIER_COMMIT: &str = "20c46a92";
 /// A reference to the key that [`Cluster::container`] gives each Secret.
 const SECRET_URL: &str = "${file:/run/secrets/database/url}";
 
@@ -295,7 +295,7 @@ async fn the_check_refuses_a_bad_upgrade_before_any_pod_changes() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn a_release_of_the_earlier_chart_keeps_its_objects_and_moves_its_files() {
+async fn a_release_of_the_earlier_chart_keeps_its_objects_and_its_files() {
     let cluster = Cluster::start().await;
     let config = "[kafka]\nsasl.password = 'literal'";
     let values = "--values=values --set-file=config.orders=config";
@@ -306,11 +306,8 @@ async fn a_release_of_the_earlier_chart_keeps_its_objects_and_moves_its_files() 
         .args([install.path("chart.tgz").to_str().unwrap(), &format!("{EARLIER_COMMIT}:deploy")]);
     output(archive).await.assert_success();
     output(install).await.assert_success();
-    let mut installed = cluster.objects().await;
-    assert_eq!(installed.len(), 9);
-
-    // Only the ConfigMap with the files goes. It follows the two Deployments.
-    assert_eq!(installed.remove(2)[0], "shop");
+    let installed = cluster.objects().await;
+    assert_eq!(installed.len(), 8);
 
     // With --reuse-values, the templates do not get the defaults of the current chart.
     for flags in ["--reuse-values", values] {
