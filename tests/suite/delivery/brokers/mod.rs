@@ -4,6 +4,7 @@
 mod cluster_ids;
 mod lost_replies;
 mod permissions;
+mod refused_batches;
 mod samples;
 mod scenarios;
 mod stalled_clients;
@@ -42,6 +43,13 @@ fn behind_proxy(pipeline: &mut TestPipeline) -> Network {
 
 fn output_topic(pipeline: &TestPipeline) -> String {
     format!("{}.out", pipeline.topic)
+}
+
+/// Returns the values of the committed records in the output topic.
+async fn published(pipeline: &TestPipeline) -> Vec<String> {
+    pipeline.kafka.wait_decided(&output_topic(pipeline)).await;
+    let records = pipeline.kafka.read_committed(&output_topic(pipeline)).await;
+    records.iter().map(|record| record.value_text().to_owned()).collect()
 }
 
 /// Prepares the command with a sink that copies the pipeline's topic to its output topic.

@@ -5,7 +5,7 @@ use oncesink_test_support::kafka::{Kafka, KafkaCluster, KafkaOptions, Record};
 use oncesink_test_support::{Servers, eventually_within, free_port};
 
 use super::lost_replies::{Run, assert_no_wrong_advice};
-use super::{RUN, copy_command, output_topic, relay_command};
+use super::{RUN, copy_command, output_topic, published, relay_command};
 use crate::delivery::handover::{join_as_connect, write_as_other_program};
 use crate::harness::{TIMEOUT, TestPipeline, row};
 
@@ -172,12 +172,6 @@ async fn check_transactions(mut pipeline: TestPipeline, run: &Run) {
 
     pipeline.brokers = run.proxy(&pipeline.brokers);
     run.expect(|| copy_command(&pipeline, &["check"]), 0, "transaction log").await;
-}
-
-async fn published(pipeline: &TestPipeline) -> Vec<String> {
-    pipeline.kafka.wait_decided(&output_topic(pipeline)).await;
-    let records = pipeline.kafka.read_committed(&output_topic(pipeline)).await;
-    records.iter().map(|record| record.value_text().to_owned()).collect()
 }
 
 async fn copy_topic(mut pipeline: TestPipeline, run: &Run) {

@@ -5,6 +5,7 @@
 //! the replies. Otherwise, bytes pass unchanged unless a fault is active. The `client.id` in the first
 //! request identifies a connection's client.
 
+use std::cell::Cell;
 use std::collections::HashMap;
 use std::io;
 use std::net::Ipv4Addr;
@@ -19,6 +20,7 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::WriteHalf;
 use tokio::sync::watch;
 
+use super::first_batch::{FirstBatch, FirstBatchFault};
 use super::replies::{InFlight, Loss, LostReply, Replies, Reply};
 use super::request_fault::{AwaitedResponses, Cut, FaultKind, Late, RequestFault, RequestFaults};
 use crate::ports;
@@ -70,6 +72,7 @@ struct Client {
     broken: AtomicU64,
     late: AtomicU64,
     request_faults: RequestFaults,
+    first_batch: FirstBatchFault,
     replies: Replies,
     /// The number of forwarded requests, by API key.
     requests: Mutex<HashMap<i16, u64>>,
@@ -181,6 +184,11 @@ impl Network {
         client_state(&self.clients, client).replies.lose(reply, loss)
     }
 
+    /// Answers the client's first batch for a topic with `NOT_LEADER_OR_FOLLOWER`, once it has sent a second one.
+    pub fn fail_first_batch(&self, client: &str, topic: &str, fate: FirstBatch) {
+        client_state(&self.clients, client).first_batch.arm(topic, fate);
+    }
+
     /// Makes the broker seem to implement this request only up to the `highest` version, or not at all.
     pub fn limit_versions(&self, client: &str, api: ApiKey, highest: Option<i16>) {
         client_state(&self.clients, client).replies.limit_versions(api, highest);
@@ -204,6 +212,11 @@ impl Network {
     /// Returns how many of the client's Metadata requests asked for its permissions on topics.
     pub fn permission_checks(&self, client: &str) -> u64 {
         client_state(&self.clients, client).replies.permission_checks()
+    }
+
+    /// Returns how many of the client's Metadata requests asked for all topics.
+    pub fn topic_listings(&self, client: &str) -> u64 {
+        client_state(&self.clients, client).replies.topic_listings()
     }
 
     /// Returns the type of every request that the client has sent.
@@ -266,6 +279,7 @@ async fn serve(mut client_stream: TcpStream, route: Route, clients: &Clients) ->
 
     let in_flight = InFlight::new(route);
     let awaited = AwaitedResponses::default();
+    let first_batch = Cell::default();
     let (from_client, to_client) = client_stream.split();
     let (from_broker, to_broker) = broker_stream.split();
     let flow = |direction, to| Flow {
@@ -275,6 +289,7 @@ async fn serve(mut client_stream: TcpStream, route: Route, clients: &Clients) ->
         client: &client,
         in_flight: &in_flight,
         awaited: &awaited,
+        first_batch: &first_batch,
         initial_cuts: initial.cuts,
     };
 
@@ -319,6 +334,8 @@ struct Flow<'a> {
     client: &'a Client,
     in_flight: &'a InFlight,
     awaited: &'a AwaitedResponses,
+    /// The correlation id of the batch that is going to fail, if it was sent on this connection.
+    first_batch: &'a Cell<Option<[u8; 4]>>,
     /// The value of [`Faults::cuts`] when the connection was opened.
     initial_cuts: u64,
 }
@@ -339,9 +356,9 @@ impl Hooks for Flow<'_> {
         Ok(())
     }
 
-    async fn on_message(&mut self, frame: BytesMut) -> io::Result<()> {
+    async fn on_message(&mut self, mut frame: BytesMut) -> io::Result<()> {
         match self.direction {
-            Direction::Requests => self.on_request(&frame).await,
+            Direction::Requests => self.on_request(&mut frame).await,
             Direction::Responses => self.on_response(frame).await,
         }
     }
@@ -353,11 +370,14 @@ impl Hooks for Flow<'_> {
 }
 
 impl Flow<'_> {
-    async fn on_request(&mut self, frame: &[u8]) -> io::Result<()> {
+    async fn on_request(&mut self, frame: &mut [u8]) -> io::Result<()> {
         if self.client.request_faults.intercept(frame, self.broker_port, self.awaited).await.is_err() {
             return Err(self.cut_connection());
         }
 
+        if let Some(correlation) = self.client.first_batch.on_request(frame) {
+            self.first_batch.set(Some(correlation));
+        }
         self.client.replies.sent(frame, self.in_flight);
         self.to.write_all(frame).await?;
 
@@ -368,6 +388,10 @@ impl Flow<'_> {
 
     async fn on_response(&mut self, mut frame: BytesMut) -> io::Result<()> {
         self.awaited.on_response(&frame);
+        if self.first_batch.get().is_some_and(|correlation| frame[4..8] == correlation) {
+            self.client.first_batch.fail(&mut frame).await;
+        }
+
         match self.client.replies.received(&mut frame, self.in_flight) {
             None => self.to.write_all(&frame).await,
             Some(Loss::Swallow) => Ok(()),

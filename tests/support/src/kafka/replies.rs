@@ -68,6 +68,7 @@ struct State {
     to_lose: Option<(Reply, Loss, LostReply)>,
     limits: Vec<(ApiKey, Option<i16>)>,
     permission_checks: u64,
+    topic_listings: u64,
     hides_brokers: bool,
     hides_assignments: bool,
     /// The real cluster id and its replacement, both encoded.
@@ -105,6 +106,10 @@ impl Replies {
         self.state().permission_checks
     }
 
+    pub(super) fn topic_listings(&self) -> u64 {
+        self.state().topic_listings
+    }
+
     /// Records a request. A frame starts with its size, API key, version and correlation id.
     pub(super) fn sent(&self, frame: &[u8], in_flight: &InFlight) {
         let Ok(api) = ApiKey::try_from(i16::from_be_bytes([frame[4], frame[5]])) else { return };
@@ -115,6 +120,12 @@ impl Replies {
         // tags.
         if api == ApiKey::Metadata && version >= 9 && frame.ends_with(&[1, 0]) {
             state.permission_checks += 1;
+        }
+
+        // The client id and the tags of the header are followed by the topics, where null stands for all.
+        let topics = 15 + usize::from(frame[13]);
+        if api == ApiKey::Metadata && version >= 9 && frame[topics] == 0 {
+            state.topic_listings += 1;
         }
 
         let counts_for_loss = state.to_lose.as_ref().is_some_and(|(reply, ..)| {
@@ -178,7 +189,7 @@ fn compact_string(text: Option<&str>) -> Vec<u8> {
     [&length.to_be_bytes(), text.unwrap_or_default().as_bytes()].concat()
 }
 
-fn find(bytes: &[u8], wanted: &[u8]) -> Option<usize> {
+pub(super) fn find(bytes: &[u8], wanted: &[u8]) -> Option<usize> {
     bytes.windows(wanted.len()).position(|window| window == wanted)
 }
 

@@ -7,7 +7,7 @@
 //!   only if every call was answered before a retry could have been sent. Dropping a transaction drops the
 //!   producer.
 //! - Once a producer is open, the transactions of earlier producers with the same id are decided for good.
-//! - A commit is requested once, and only after every record has a successful delivery report.
+//! - A commit is requested once, and only after every record has a delivery report with its offset.
 //!
 //! Do not wait for anything else during a transaction, because one that times out is fenced.
 

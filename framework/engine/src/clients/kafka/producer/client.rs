@@ -109,6 +109,9 @@ impl ProducerContext for DeliveryContext {
     fn delivery(&self, report: &DeliveryResult<'_>, number: usize) {
         let mut reports = self.reports();
         match report {
+            Ok(record) if record.offset() < 0 => {
+                reports.failed(ProducerError::without_offset(record.topic()))
+            }
             Ok(record) => {
                 let (topic, partition, end) = (record.topic(), record.partition(), after(record.offset()));
                 reports.delivered += 1;

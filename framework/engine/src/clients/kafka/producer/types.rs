@@ -89,6 +89,17 @@ impl ProducerError {
         matches!(self.code, OperationTimedOut | MessageTimedOut | TimedOutQueue)
     }
 
+    /// Creates the error for a record that librdkafka reports as delivered, but without an offset.
+    ///
+    /// librdkafka concludes from an acknowledged batch that the earlier ones were appended too. But a broker
+    /// that has no state for a producer accepts any sequence number (KAFKA-15591), even if it has refused the
+    /// previous batch during a leader change.
+    pub(super) fn without_offset(topic: &str) -> Self {
+        let reason =
+            format!("the broker has not confirmed a record for topic {topic}, as during a leader change");
+        Self { code: ErrorCode::NoOffset, reason, record: None }
+    }
+
     pub(super) fn of_record(number: usize, code: ErrorCode) -> Self {
         let trouble = Self::from(code);
         Self { record: trouble.is_refusal().then_some(number), ..trouble }
