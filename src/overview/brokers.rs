@@ -236,20 +236,27 @@ async fn describe(
     described_at: &mut HashMap<String, Instant>,
 ) -> Result<ClusterView, MonitorError> {
     let mut found = ClusterView::default();
+    // The request about these topics shows whether Kafka is up, even if no database has answered.
+    let mut names = BTreeSet::new();
     for stored in groups {
-        let Some(rows) = &stored.rows else { continue };
-        let mut topics: BTreeSet<Arc<str>> = rows.iter().map(|row| Arc::clone(&row.place.topic)).collect();
+        let mut topics =
+            BTreeSet::from_iter(stored.rows.iter().flatten().map(|row| Arc::clone(&row.place.topic)));
         if let Some(section) = stored.section.as_ref().filter(|_| stored.kind != GroupKind::Consumer) {
             topics.extend(cluster::topics(monitor, section).await?);
         }
-        found.subscriptions.insert(stored.group.clone(), topics);
+
+        names.extend(topics.iter().cloned());
+        if stored.rows.is_some() {
+            found.subscriptions.insert(stored.group.clone(), topics);
+        }
     }
 
-    let names = Vec::from_iter(BTreeSet::from_iter(found.subscriptions.values().flatten().cloned()));
-    found.id = monitor.cluster().await?.id;
-    let topics = monitor.visible_topics(&names).await?;
+    found.id = monitor.cluster_id().await?;
+    let topics = monitor.visible_topics(&Vec::from_iter(names)).await?;
     found.topics = topics.into_iter().map(|facts| (facts.name, facts.state)).collect();
-    let places: Vec<TopicPartition> = names.iter().flat_map(|name| found.partitions(name)).collect();
+
+    let subscribed = BTreeSet::from_iter(found.subscriptions.values().flatten());
+    let places = Vec::from_iter(subscribed.into_iter().flat_map(|name| found.partitions(name)));
     let ends = monitor.ends(&places).await?;
     found.ends = places.into_iter().zip(ends).collect();
     found.members = members(monitor, groups, described_at).await;

@@ -149,7 +149,7 @@ pub(super) fn fit_to_existing_tables(
 async fn names(monitor: &Monitor, kafka: &KafkaSection, asked: &[String]) -> Result<Vec<Arc<str>>, CliError> {
     let topics = if asked.is_empty() { Topics::parse(["^[^_].*"]) } else { Topics::parse(asked) }
         .map_err(CliError::configuration)?;
-    monitor.cluster().await.map_err(|error| {
+    monitor.cluster_id().await.map_err(|error| {
         CliError::preflight(format!(
             "--brokers {}: {}",
             kafka.brokers(),

@@ -2,6 +2,7 @@
 //! is not supported.
 
 mod cluster_ids;
+mod empty_metadata;
 mod lost_replies;
 mod permissions;
 mod refused_batches;

@@ -66,7 +66,7 @@ struct SharedMonitor {
 /// The requests that the sinks of a process make together. Polls are merged separately, so that a claim never
 /// waits for the turn of a poll.
 struct SharedRequests {
-    cluster: SharedRequest<(), ClusterFacts>,
+    cluster_id: SharedRequest<(), String>,
     all_topics: SharedRequest<(), Arc<Vec<(String, i32)>>>,
     topics: SharedRequest<Arc<str>, TopicFacts>,
     polled_topics: SharedRequest<Arc<str>, TopicFacts>,
@@ -82,7 +82,7 @@ impl SharedRequests {
         const POLL_LINGER: Duration = Duration::from_millis(5);
 
         Self {
-            cluster: SharedRequest::new(Duration::ZERO, |_| false),
+            cluster_id: SharedRequest::new(Duration::ZERO, |_| false),
             all_topics: SharedRequest::new(Duration::ZERO, |_| false),
             topics: SharedRequest::new(Duration::ZERO, |_| false),
             polled_topics: SharedRequest::new(POLL_LINGER, |_| false),
@@ -213,24 +213,27 @@ impl Monitor {
         self.0.with_remedy(error, brokers)
     }
 
-    /// Returns the cluster's id, which is empty if the brokers report none.
+    /// Returns the cluster's id, which is empty if the brokers report none. Only the first call waits for the
+    /// brokers. The id then follows the client's metadata.
     ///
     /// # Errors
     /// Fails if the brokers do not answer or deny access.
     pub async fn cluster_id(&self) -> Result<String, MonitorError> {
-        self.cluster().await.map(|cluster| cluster.id)
+        let read = |_| async { Ok(vec![self.ask(|client| ffi::cluster_id(client, TIMEOUT)).await?]) };
+        Ok(self.0.requests.cluster_id.get(&[()], read).await?.remove(0))
     }
 
-    /// Returns the cluster's id and its number of brokers.
+    /// Returns the cluster's id and its number of brokers. The brokers list all topics for this, so it must
+    /// not be polled.
     ///
     /// # Errors
     /// Fails if the brokers do not answer.
     pub async fn cluster(&self) -> Result<ClusterFacts, MonitorError> {
-        let describe = |_| async {
-            let (id, brokers) = self.ask(|client| ffi::describe_cluster(client, TIMEOUT)).await?;
-            Ok(vec![ClusterFacts { id, brokers: brokers.len() }])
-        };
-        Ok(self.0.requests.cluster.get(&[()], describe).await?.remove(0))
+        self.ask(|client| {
+            let brokers = ffi::broker_ids(client, TIMEOUT)?.len();
+            Ok(ClusterFacts { id: ffi::cluster_id(client, TIMEOUT)?, brokers })
+        })
+        .await
     }
 
     async fn ask<T: Send + 'static>(

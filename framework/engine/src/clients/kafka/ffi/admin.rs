@@ -207,6 +207,9 @@ pub(in crate::clients::kafka) enum IncludeAuthorizedOperations {
 }
 
 /// Returns the ids and partition counts of topics, using one request. Each topic has its own result.
+///
+/// librdkafka 2.16.0 aborts the process if the response has an error at its top level, such as
+/// `REBOOTSTRAP_REQUIRED`. It has no other request that returns topic ids.
 pub(in crate::clients::kafka) fn describe_topics<C: InterruptibleContext>(
     client: &BaseConsumer<C>,
     names: &[&str],

@@ -37,7 +37,7 @@ pub(super) use group::{
     GroupDescription, broker_setting, describe_group, describe_members, member, topic_setting,
 };
 mod cluster;
-pub(super) use cluster::describe_cluster;
+pub(super) use cluster::{broker_ids, cluster_id};
 mod admin;
 mod main_thread;
 pub(super) use admin::{

@@ -235,7 +235,7 @@ impl MonitorState {
     fn replace_if_reachable(&self, overdue: &Overdue) {
         let stalled = Arc::clone(&locked(&self.client));
         let Some(fresh) = self.new_client() else { return };
-        if !ffi::describe_cluster(&fresh, TIMEOUT).is_ok_and(|(_, brokers)| !brokers.is_empty()) {
+        if ffi::broker_ids(&fresh, TIMEOUT).is_err() {
             return;
         }
         let mut current = locked(&self.client);

@@ -87,7 +87,7 @@ impl Monitor {
     /// accepted.
     async fn takes(&self, session: u64) -> Result<bool, MonitorError> {
         let limits = self.ask(|client| {
-            let (_, brokers) = ffi::describe_cluster(client, TIMEOUT)?;
+            let brokers = ffi::broker_ids(client, TIMEOUT)?;
             let keys = [c"group.min.session.timeout.ms", c"group.max.session.timeout.ms"];
             let Some(broker) = brokers.first() else { return Ok(Vec::new()) };
             ffi::broker_setting(client, *broker, &keys, TIMEOUT)

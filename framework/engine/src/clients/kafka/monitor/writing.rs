@@ -93,8 +93,7 @@ impl Monitor {
     /// Returns a numeric setting of each live broker, or `None` if we may not read it.
     pub async fn broker_numbers(&self, key: &'static CStr) -> Result<Option<Vec<usize>>, MonitorError> {
         self.ask(move |client| {
-            let (_, brokers) = ffi::describe_cluster(client, TIMEOUT)?;
-            brokers
+            ffi::broker_ids(client, TIMEOUT)?
                 .into_iter()
                 .map(|broker| Ok(number(ffi::broker_setting(client, broker, &[key], TIMEOUT)?)))
                 .collect()
