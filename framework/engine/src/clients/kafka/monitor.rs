@@ -12,6 +12,7 @@ mod api_versions;
 mod client;
 mod group;
 mod group_client;
+mod idle;
 mod log_reader;
 mod members;
 mod offsets;
@@ -196,7 +197,7 @@ impl Monitor {
         let properties = Mutex::new(properties);
         let last_timeout =
             last_timeout.map(|last_timeout| (last_timeout.clone(), Mutex::new(Instant::now())));
-        Ok(Self(Arc::new(MonitorState {
+        Ok(Self(idle::keep_served(MonitorState {
             source,
             properties,
             secrets,

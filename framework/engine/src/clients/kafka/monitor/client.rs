@@ -11,6 +11,7 @@ use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
 use rdkafka::error::KafkaError;
 
+use super::idle::IdleClient;
 use super::{MonitorError, PropertySource, SharedRequests, TIMEOUT, locked};
 use crate::clients::diagnose::brokers::{self, LastConnectionError};
 use crate::clients::diagnose::kerberos::{KerberosFailure, SILENT_KDC};
@@ -18,7 +19,7 @@ use crate::clients::kafka::consumer::ClientError;
 use crate::clients::kafka::ffi::{self, AdminError, InterruptibleContext};
 use crate::clients::kafka::last_timeout::LastTimeout;
 use crate::clients::kafka::login::{self, AuthenticatedClient};
-use crate::clients::kafka::skips::SkipDetector;
+use crate::clients::kafka::skips::{STATISTICS_INTERVAL, SkipDetector};
 use crate::clients::kafka::statistics::Statistics;
 use crate::clients::kafka::watchdog::{Activity, Overdue, Watchdog};
 use crate::clients::kafka::{ErrorCode, SecretsFingerprint, context, settings};
@@ -115,12 +116,21 @@ pub(super) fn config(properties: &BTreeMap<String, String>) -> ClientConfig {
     for key in crate::clients::kafka::FORCED_PROPERTIES {
         config.remove(key);
     }
+    // A report is an event, and these could arrive faster than the client is polled.
+    config.remove(STATISTICS_INTERVAL);
     settings::fit_message_size(&mut config);
     config.set("allow.auto.create.topics", "false");
     config.set("topic.metadata.refresh.interval.ms", METADATA_EVERY_MS);
     // Some reasons why a broker closes a connection are logged only at this level.
     config.set_log_level(RDKafkaLogLevel::Info);
     config
+}
+
+impl IdleClient for MonitorState {
+    fn serve_events(&self) {
+        let client = Arc::clone(&locked(&self.client));
+        ffi::serve(&client);
+    }
 }
 
 impl MonitorState {

@@ -11,14 +11,14 @@ use rdkafka::consumer::{CommitMode, Consumer};
 use rdkafka::error::KafkaError;
 use rdkafka::{Offset, TopicPartitionList};
 
+use super::idle::{self, IdleClient};
 use super::{MonitorClient, PropertySource, client_of, config, locked};
 use crate::clients::kafka::last_timeout::LastTimeout;
 use crate::clients::kafka::producer::{GroupOffset, ProducerError};
 use crate::clients::kafka::{ErrorCode, SecretsFingerprint};
 use crate::model::record::TopicPartition;
 
-/// The maximum number of events that are polled after a request. A client produces fewer between two
-/// requests.
+/// The number of events that are polled at once. A client produces fewer between two polls.
 const EVENTS_MAX: usize = 32;
 
 /// A client, with the secrets that it was created with and its creation time.
@@ -66,7 +66,7 @@ impl GroupClient {
         isolation: &'static str,
         last_timeout: &LastTimeout,
     ) -> Arc<Self> {
-        Arc::new(Self {
+        idle::keep_served(Self {
             source: Arc::clone(source),
             group: Arc::clone(group),
             isolation,
@@ -154,13 +154,19 @@ impl GroupClient {
         client: &MonitorClient,
         answer: Result<T, ProducerError>,
     ) -> Result<T, ProducerError> {
-        let refusal = ErrorCode::GroupAuthorizationFailed;
+        self.read_events(client);
+
+        let was_refused = self.is_refused.fetch_and(answer.is_err(), Ordering::Relaxed);
+        answer
+            .map_err(|trouble| if was_refused { ErrorCode::GroupAuthorizationFailed.into() } else { trouble })
+    }
+
+    fn read_events(&self, client: &MonitorClient) {
         let mut reported_codes =
             (0..EVENTS_MAX).filter_map(|_| client.poll(Duration::ZERO)?.err()?.rdkafka_error_code());
-        let was_refused =
-            reported_codes.any(|code| code == refusal) || self.is_refused.load(Ordering::Relaxed);
-        self.is_refused.store(was_refused && answer.is_err(), Ordering::Relaxed);
-        answer.map_err(|trouble| if was_refused { refusal.into() } else { trouble })
+        if reported_codes.any(|code| code == ErrorCode::GroupAuthorizationFailed) {
+            self.is_refused.store(true, Ordering::Relaxed);
+        }
     }
 
     /// Creates the client ahead of time, because it needs up to a second to find the coordinator. The first
@@ -192,6 +198,15 @@ impl GroupClient {
         let client = Arc::new(client_of(&config).map_err(|error| error.to_string())?);
         *made = Some((Arc::clone(&client), secrets, Instant::now()));
         Ok(client)
+    }
+}
+
+impl IdleClient for GroupClient {
+    fn serve_events(&self) {
+        let client = locked(&self.made).as_ref().map(|(client, ..)| Arc::clone(client));
+        if let Some(client) = client {
+            self.read_events(&client);
+        }
     }
 }
 

@@ -13,6 +13,7 @@ use tokio::sync::oneshot;
 use super::{ProducerError, RETRY_AFTER, TRANSACTION_TIMEOUT};
 use crate::clients::kafka::ffi::transaction;
 use crate::clients::kafka::login::{self, AuthenticatedClient};
+use crate::clients::kafka::skips::STATISTICS_INTERVAL;
 use crate::clients::kafka::{CLIENT_ID, ErrorCode, FORCED_PROPERTIES};
 use crate::model::position::after;
 use crate::model::record::TopicPartition;
@@ -52,6 +53,8 @@ fn config(properties: &BTreeMap<String, String>, id: &str) -> ClientConfig {
     for (key, value) in DEFAULTS.into_iter().chain(given).chain(FORCED) {
         config.set(key, value);
     }
+    // Nothing reads the reports of a producer.
+    config.remove(STATISTICS_INTERVAL);
     config
         .set("transactional.id", id)
         .set("transaction.timeout.ms", TRANSACTION_TIMEOUT.as_millis().to_string())
