@@ -3,7 +3,7 @@
 use oncesink_test_support::kafka::{ApiKey, Kafka, KafkaCluster, KafkaOptions, Network};
 use oncesink_test_support::{Servers, eventually_within};
 
-use super::{numbered_records, shut_down};
+use super::{numbered_records, shut_down, wait_for_log, wait_for_stop};
 use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
@@ -89,6 +89,46 @@ async fn an_old_row_gets_an_epoch_at_its_claim_and_the_client_validates_it() {
 
     assert_eq!(epoch_at(&pipeline, 0, 10).await, 0);
     assert!(network.requests("oncesink", ApiKey::OffsetForLeaderEpoch) > 0);
+}
+
+/// Stores ten records, and an epoch that their leader has never heard of. A leader that was replaced answers in
+/// the same way for the epoch of its successor.
+async fn pipeline_with_unknown_epoch() -> TestPipeline {
+    let mut pipeline = TestPipeline::new("unknown_epoch", 1).await;
+    pipeline.produce(10).await;
+    pipeline.run_until_end().await;
+    pipeline.schema.execute("UPDATE kafka_offsets SET leader_epoch = 7").await;
+    pipeline.produce(10).await;
+    pipeline
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_partition_waits_while_its_leader_does_not_know_the_stored_epoch() {
+    let pipeline = pipeline_with_unknown_epoch().await;
+    let process = pipeline.run();
+    let line = wait_for_log(&process, &[&format!("{}/0", pipeline.topic), "the stored offset"]).await;
+    assert!(line.text.contains("does not know the leader epoch"), "{}", line.text);
+    assert_eq!(pipeline.count().await, 10);
+
+    pipeline.schema.execute("UPDATE kafka_offsets SET leader_epoch = 0").await;
+    pipeline.wait_for_all_rows().await;
+    assert!(!process.text().contains("truncated"), "{}", process.text());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unknown_epoch_stops_at_once_if_the_topic_has_no_id() {
+    let mut pipeline = pipeline_with_unknown_epoch().await;
+    let forget_id = "UPDATE kafka_offsets SET topic_id = NULL; UPDATE oncesink_topics SET topic_id = NULL";
+    pipeline.schema.execute(forget_id).await;
+    let network = Network::in_front_of(pipeline.kafka.bootstrap());
+    network.limit_versions("oncesink", ApiKey::Metadata, Some(9));
+    network.limit_versions("oncesink", ApiKey::Fetch, Some(12));
+    pipeline.brokers = network.bootstrap();
+
+    let _process = pipeline.run();
+    let reason = wait_for_stop(&pipeline, &pipeline.topic, 0).await;
+    assert!(reason.contains("the log was truncated below the stored offset"), "{reason}");
+    assert_eq!(pipeline.count().await, 10);
 }
 
 /// The epoch of the last record ends before these offsets, so it would stop a healthy partition.

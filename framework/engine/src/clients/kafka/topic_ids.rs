@@ -105,6 +105,13 @@ pub(crate) struct ExpectedTopicId {
     since: usize,
 }
 
+impl ExpectedTopicId {
+    /// Returns whether the brokers reported an id to the claim.
+    pub(crate) fn is_claimed(&self) -> bool {
+        self.claimed.is_some()
+    }
+}
+
 impl TopicIdHistory {
     fn add(&mut self, topic: &str, id: &str) {
         let ids = self.0.entry(topic.to_owned()).or_default();

@@ -19,7 +19,7 @@
 
 mod claims; // Handles assignments and the results of claims.
 mod events;
-mod failures; // Handles partitions that a writer has given up, and the passing of time.
+mod failures; // Handles partitions that a writer has given up.
 mod release; // Handles revokes, releases and the shutdown.
 pub(crate) use events::{
     AfterRelease, HaltCategory, OffsetFault, PartitionEffect, PartitionEvent, PartitionHalt, PartitionState,
@@ -43,7 +43,7 @@ pub(crate) struct AssignedPartition {
     pub(crate) claim: ClaimNumber,
     /// Identifies the group assignment that gave this process the partition. The consumer ignores a request
     /// to read the partition that was made for an earlier assignment.
-    assignment_epoch: AssignmentEpoch,
+    pub(crate) assignment_epoch: AssignmentEpoch,
 
     /// The last fence of the offset row that was known to be ours.
     pub(crate) fence: Option<Fence>,
@@ -66,10 +66,9 @@ pub(crate) struct AssignedPartition {
     stray_offset: Option<i64>,
     /// The offset at which the log was truncated. The next claim must find the stored offset at or below it.
     intact_until: Option<i64>,
-    /// The time since which the partition's queue has delivered errors instead of records, without progress.
-    broken_since: Option<Duration>,
-    /// librdkafka's reason for the last of these errors.
-    read_error: Option<String>,
+    /// The times of the first and the last error that the partition's queue has delivered instead of records,
+    /// if there has been no progress since.
+    read_errors: Option<(Duration, Duration)>,
     /// The recent times at which a transaction failed because the row was not ours. Too many of them mean
     /// that two processes compete for the partition, which is then halted.
     fenced_at: Vec<Duration>,
@@ -160,7 +159,7 @@ impl AssignedPartition {
     fn on_stored(&mut self, offset: i64, fence: Fence) {
         self.attempts = 0;
         self.is_isolated = false;
-        self.broken_since = None;
+        self.read_errors = None;
         self.stored = Some(offset);
         self.set_own_fence(fence);
     }
@@ -227,9 +226,9 @@ impl PartitionMachine {
 
         match found {
             ClaimFinding::Ours { fence, offset } => {
-                // `broken_since` measures a time without progress, and a changed offset is progress.
+                // `read_errors` measures a time without progress, and a changed offset is progress.
                 if partition.stored != Some(offset) {
-                    partition.broken_since = None;
+                    partition.read_errors = None;
                 }
                 partition.set_own_fence(fence);
                 partition.stored = Some(offset);
@@ -326,7 +325,7 @@ impl PartitionMachine {
             }
 
             // Time passes, or the sink stops.
-            PartitionEvent::Tick(now) => self.on_tick(now, &mut effects),
+            PartitionEvent::Tick(now) => self.now = now,
             PartitionEvent::Shutdown => self.on_shutdown(&mut effects),
             PartitionEvent::DrainOverdue => self.on_drain_overdue(&mut effects),
         }

@@ -56,10 +56,14 @@ pub(super) fn report_given_up(
             emit::write_gap(&settings.group, &place.topic)
         }
         GiveUpReason::Broken(ReadInterruption::OutOfRange(reason) | ReadInterruption::Error(reason)) => {
-            let problem = format!("its next records cannot be read: {reason}");
-            let outlook = "; reading again from the stored offset";
-            live.raise_stall(place.into(), StallCause::Topic, &problem, &problem, outlook);
+            report_read_error(place, reason, live)
         }
+        GiveUpReason::Broken(ReadInterruption::UnknownEpoch) => report_read_error(
+            place,
+            "its leader does not know the leader epoch of the stored offset, as when another broker has \
+             taken over",
+            live,
+        ),
 
         GiveUpReason::Waiting { bad, .. } => report_retried_record(bad, &settings.name, live),
         GiveUpReason::Broken(ReadInterruption::Decompression { .. })
@@ -71,6 +75,12 @@ pub(super) fn report_given_up(
         | GiveUpReason::TableFailed
         | GiveUpReason::StrayCommit => {}
     }
+}
+
+fn report_read_error(place: &TopicPartition, reason: &str, live: &LiveSink) {
+    let problem = format!("its next records cannot be read: {reason}");
+    let outlook = "; reading again from the stored offset";
+    live.raise_stall(place.into(), StallCause::Topic, &problem, &problem, outlook);
 }
 
 /// Reports a record that is retried. Its reason in the offsets table allows `skip`.

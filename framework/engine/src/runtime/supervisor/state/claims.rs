@@ -33,8 +33,7 @@ impl PartitionMachine {
                 start_offset: None,
                 stray_offset: None,
                 intact_until: None,
-                broken_since: None,
-                read_error: None,
+                read_errors: None,
                 fenced_at: Vec::new(),
                 other_owner: None,
             };

@@ -9,6 +9,8 @@ use crate::clients::kafka::decompression;
 /// A partition whose queue delivers errors instead of records is retried for this long without progress
 /// before it stops.
 const NO_PROGRESS_MAX: Duration = Duration::from_secs(600);
+/// Read errors are forgotten after this long without one. A lasting cause repeats its error every few seconds.
+const READ_ERRORS_FORGOTTEN_AFTER: Duration = Duration::from_secs(60);
 /// A partition that is fenced more often than this within a minute has two owners, and stops.
 const FENCED_MAX: usize = 10;
 const FENCED_WITHIN: Duration = Duration::from_secs(60);
@@ -24,10 +26,6 @@ impl PartitionMachine {
         let now = self.now;
         let Some(partition) = self.current(place, claim) else { return };
         partition.attempts = partition.attempts.saturating_add(1);
-        if matches!(reason, GiveUpReason::Broken(_)) {
-            partition.broken_since.get_or_insert(now);
-            partition.read_error = None;
-        }
 
         let then = match reason {
             // Someone else has locked or changed the offset row.
@@ -62,13 +60,16 @@ impl PartitionMachine {
 
             // Reading was interrupted.
             GiveUpReason::Broken(ReadInterruption::OutOfRange(reason) | ReadInterruption::Error(reason)) => {
-                partition.read_error = Some(reason);
-                AfterRelease::Claim
+                let halt = unreadable(partition.stored, &reason);
+                partition.after_read_error(now, halt)
+            }
+            // Under one topic id, a current leader knows every stored epoch unless the log has lost it.
+            GiveUpReason::Broken(ReadInterruption::UnknownEpoch) => {
+                partition.after_read_error(now, PartitionHalt::truncated(None))
             }
             GiveUpReason::OtherTopicId => AfterRelease::Claim,
             // `skip` is not offered, because it passes only one offset of the batch.
             GiveUpReason::Broken(ReadInterruption::Decompression { offset, reason }) => {
-                partition.broken_since = None;
                 AfterRelease::Halt(PartitionHalt::in_place(decompression::explain(Some(offset), &reason)))
             }
             // The next claim finds out whether any truncated records were stored. If they were only read, the
@@ -99,33 +100,30 @@ impl PartitionMachine {
 
         self.release_then(place, then, effects);
     }
+}
 
-    /// Advances the time, and stops the partitions that have been retried for too long without progress.
-    pub(super) fn on_tick(&mut self, now: Duration, effects: &mut Vec<PartitionEffect>) {
-        self.now = now;
-        let overdue = |since: Duration| now.saturating_sub(since) >= NO_PROGRESS_MAX;
-        let stuck: Vec<TopicPartition> = self
-            .partitions
-            .iter_mut()
-            .filter(|(_, partition)| partition.broken_since.is_some_and(overdue))
-            .map(|(place, partition)| {
-                partition.broken_since = None;
-                place.clone()
-            })
-            .collect();
-        for place in stuck {
-            let partition = self.partitions.get(&place);
-            let error = partition.and_then(|partition| partition.read_error.as_ref());
-            let error = error.map(|reason| format!(" ({reason})")).unwrap_or_default();
-            let at = partition.and_then(|partition| partition.stored);
-            let at = at.map_or_else(|| "its stored offset".to_owned(), |offset| format!("offset {offset}"));
-            let halt = PartitionHalt::in_place(format!(
-                "nothing could be read at {at} for {} minutes{error}: the broker returns something other \
-                 than records there, such as a corrupt batch. Try another replica as the leader. A reset to \
-                 a later offset loses the records in between",
-                NO_PROGRESS_MAX.as_secs() / 60
-            ));
-            self.release_then(&place, AfterRelease::Halt(halt), effects);
+impl AssignedPartition {
+    /// Records an error that may pass. The partition is claimed again, unless such errors have kept arriving
+    /// for [`NO_PROGRESS_MAX`].
+    fn after_read_error(&mut self, now: Duration, halt: PartitionHalt) -> AfterRelease {
+        let is_recent = |(_, last): &(_, Duration)| now.saturating_sub(*last) < READ_ERRORS_FORGOTTEN_AFTER;
+        let first = self.read_errors.take().filter(is_recent).map_or(now, |(first, _)| first);
+        if now.saturating_sub(first) >= NO_PROGRESS_MAX {
+            return AfterRelease::Halt(halt);
         }
+
+        self.read_errors = Some((first, now));
+        AfterRelease::Claim
     }
+}
+
+/// Returns the halt for a partition that has had only read errors at its `stored` offset.
+fn unreadable(stored: Option<i64>, error: &str) -> PartitionHalt {
+    let at = stored.map_or_else(|| "its stored offset".to_owned(), |offset| format!("offset {offset}"));
+    PartitionHalt::in_place(format!(
+        "nothing could be read at {at} for {} minutes ({error}): the broker returns something other than \
+         records there, such as a corrupt batch. Try another replica as the leader. A reset to a later \
+         offset loses the records in between",
+        NO_PROGRESS_MAX.as_secs() / 60
+    ))
 }

@@ -10,8 +10,7 @@ impl PartitionMachine {
     pub(crate) fn numbers(&mut self, show: &mut dyn FnMut(CounterOrFenceRef<'_>)) {
         self.now = Duration::ZERO;
         for (place, partition) in &mut self.partitions {
-            (partition.attempts, partition.broken_since, partition.other_owner) = (0, None, None);
-            partition.read_error = None;
+            (partition.attempts, partition.read_errors, partition.other_owner) = (0, None, None);
             partition.fenced_at.clear();
             show(CounterOrFenceRef::Claim(&mut partition.claim));
             show(CounterOrFenceRef::Tenure(&mut partition.assignment_epoch));

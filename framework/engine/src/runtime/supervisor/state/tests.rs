@@ -426,36 +426,64 @@ fn shutdown_ends_when_its_last_partitions_are_revoked() {
     assert_eq!(machine.step(PartitionEvent::Released { place: topic_partition(0), claim: claims[0] }), []);
 }
 
+/// Lets partition 0 fail at each of these times in seconds, and claims it again at the same offset. Returns the
+/// first halt with its time.
+fn first_halt(
+    machine: &mut PartitionMachine,
+    error: &ReadInterruption,
+    times: impl IntoIterator<Item = u64>,
+) -> Option<(u64, PartitionHalt)> {
+    let place = topic_partition(0);
+    for time in times {
+        assert_eq!(machine.step(PartitionEvent::Tick(Duration::from_secs(time))), []);
+        let partition = machine.get(&place).expect("the partition is assigned");
+        let (claim, offset) = (partition.claim, partition.stored.expect("an offset"));
+        let reason = GiveUpReason::Broken(error.clone());
+        machine.step(PartitionEvent::Gone { place: place.clone(), claim, reason });
+        machine.step(PartitionEvent::Released { place: place.clone(), claim });
+
+        let claim = match machine.step(PartitionEvent::Unassigned(vec![place.clone()])).as_slice() {
+            [PartitionEffect::Claim { claim, .. }] => *claim,
+            [PartitionEffect::Halted { halt, .. }] => return Some((time, halt.clone())),
+            effects => panic!("{effects:?}"),
+        };
+        let start = StartPosition { offset, leader_epoch: Some(0) };
+        machine.step(PartitionEvent::Claimed { place: place.clone(), claim, fence: fence(1), start });
+    }
+    None
+}
+
 #[test]
 fn read_errors_stop_a_partition_after_ten_minutes_without_progress() {
-    let minutes = |minutes: u64| PartitionEvent::Tick(Duration::from_secs(60 * minutes));
-    let broken = |claim| PartitionEvent::Gone {
-        place: topic_partition(0),
-        claim,
-        reason: GiveUpReason::Broken(ReadInterruption::Error("failed CRC32C check".to_owned())),
-    };
-    let (mut machine, claims) = machine_with_running(2);
-    machine.step(minutes(1));
-    machine.step(broken(claims[0]));
-    assert_eq!(machine.step(minutes(10)), []);
+    let error = ReadInterruption::Error("failed CRC32C check".to_owned());
+    let (mut machine, _) = machine_with_running(2);
+    assert_eq!(first_halt(&mut machine, &error, (0..600).step_by(5)), None);
 
-    machine.step(PartitionEvent::Stored {
-        place: topic_partition(0),
-        claim: claims[0],
-        offset: 9,
-        fence: fence(1),
-    });
-    assert_eq!(machine.step(minutes(11)), [], "progress must restart the timer");
+    let claim = machine.get(&topic_partition(0)).expect("the partition is assigned").claim;
+    machine.step(PartitionEvent::Stored { place: topic_partition(0), claim, offset: 9, fence: fence(1) });
 
-    machine.step(broken(claims[0]));
-    machine.step(PartitionEvent::Released { place: topic_partition(0), claim: claims[0] });
-    machine.step(PartitionEvent::Unassigned(vec![topic_partition(0)]));
-    let effects = machine.step(minutes(21));
-    let [PartitionEffect::Halted { place: stuck, halt }] = effects.as_slice() else { panic!("{effects:?}") };
-    assert!(*stuck == topic_partition(0) && halt.reason.contains("at offset 9 for 10 minutes"), "{halt:?}");
-    assert!(halt.reason.contains("(failed CRC32C check)"), "{halt:?}");
-    assert_eq!(machine.step(minutes(40)), [], "the halt must be reported only once");
+    let (time, halt) = first_halt(&mut machine, &error, (600..2000).step_by(5)).expect("a halt");
+    assert_eq!(time, 1200, "progress must restart the timer");
+    assert!(halt.reason.contains("at offset 9 for 10 minutes (failed CRC32C check)"), "{halt:?}");
     assert_eq!(machine.get(&topic_partition(1)).map(AssignedPartition::metric_label), Some("running"));
+}
+
+#[test]
+fn read_errors_are_forgotten_after_a_minute_without_one() {
+    let error = ReadInterruption::Error("Topic authorization failed".to_owned());
+    let halted_at =
+        |times: Vec<u64>| first_halt(&mut machine_with_running(1).0, &error, times).map(|(time, _)| time);
+
+    assert_eq!(halted_at(vec![0, 3, 600, 4000]), None);
+    assert_eq!(halted_at((0..4000).step_by(60).collect()), None);
+    assert_eq!(halted_at((0..4000).step_by(59).collect()), Some(649));
+}
+
+#[test]
+fn an_unknown_epoch_counts_as_a_truncation_only_after_ten_minutes() {
+    let halt =
+        first_halt(&mut machine_with_running(1).0, &ReadInterruption::UnknownEpoch, (0..2000).step_by(5));
+    assert_eq!(halt, Some((600, PartitionHalt::truncated(None))));
 }
 
 /// Returns the effects of claiming a row at `stored`, after the writer reported that the log was truncated at

@@ -53,6 +53,10 @@ impl WriterLoop {
                     tracing::debug!(%place, reason, "the queue delivered an event instead of a record");
                     let interruption = match compressed_batch {
                         Some(offset) => ReadInterruption::Decompression { offset, reason },
+                        // Without an id, the topic may have been created again, with new epochs.
+                        None if truncated && intact.is_none() && self.is_claimed_with_id(&place) => {
+                            ReadInterruption::UnknownEpoch
+                        }
                         None if truncated => ReadInterruption::Truncated { intact },
                         None if out_of_range => ReadInterruption::OutOfRange(reason),
                         None => ReadInterruption::Error(reason),

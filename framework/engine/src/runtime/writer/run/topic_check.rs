@@ -4,6 +4,7 @@
 //! from before the partition was assigned until after the part's last record was polled.
 
 use super::WriterLoop;
+use crate::clients::kafka::ExpectedTopicId;
 use crate::model::batch::Part;
 use crate::model::record::TopicPartition;
 use crate::runtime::writer::state::WriterEvent;
@@ -13,6 +14,10 @@ impl WriterLoop {
     pub(super) fn expect_topic_id(&mut self, place: &TopicPartition, claimed: Option<String>) {
         let expected = self.topic_ids.read().expect(&place.topic, claimed);
         self.expected_topic_ids.insert(place.clone(), expected);
+    }
+
+    pub(super) fn is_claimed_with_id(&self, place: &TopicPartition) -> bool {
+        self.expected_topic_ids.get(place).is_some_and(ExpectedTopicId::is_claimed)
     }
 
     /// Removes the parts that may hold records of another topic, and gives their partitions up. The next claim

@@ -97,6 +97,9 @@ pub(crate) enum ReadInterruption {
     /// The log was truncated, so the leader epoch of our offset no longer matches. `intact` is the offset up
     /// to which the log is unchanged, if that is known.
     Truncated { intact: Option<i64> },
+    /// The leader does not know the leader epoch of our offset, although the topic has the same id. It has
+    /// usually been replaced without knowing it.
+    UnknownEpoch,
     /// The batch that begins at `offset` cannot be decompressed.
     Decompression { offset: i64, reason: String },
     /// A damaged batch or another error.
