@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use oncesink::kafka::MockCluster;
+use oncesink_test_support::kafka::{ApiKey, Network};
+use oncesink_test_support::scrape::{Http, Scrape};
 use oncesink_test_support::{eventually, eventually_within};
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
 use rdkafka::{Offset, TopicPartitionList};
 
 use super::{RUN_UNTIL_END, assert_exit, command_with_config, join_as_connect, write_as_other_program};
-use crate::harness::{TIMEOUT, TestPipeline, row};
+use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, row};
 
 /// Creates a pipeline that mirrors its offsets, with ten records in each partition.
 async fn mirroring_pipeline(partitions: i32) -> TestPipeline {
@@ -49,6 +51,56 @@ async fn shutdown_mirrors_stored_offsets_and_takeover_refuses_them() {
         &["only offsets that oncesink mirrored"],
     )
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_start_waits_for_a_commit_instead_of_failing() {
+    let mut pipeline = mirroring_pipeline(2).await;
+    let network = Network::in_front_of(pipeline.kafka.bootstrap());
+    pipeline.brokers = network.bootstrap();
+    // Heartbeats wait behind the commit.
+    pipeline.kafka_lines = "session.timeout.ms = 60000".into();
+    let process = pipeline.run();
+    let http = Http::of(&process).await;
+    wait_for_mirrored_offsets(&pipeline, vec![10, 10]).await;
+
+    pipeline.cli("pause @/1 --reason test").await.assert_success();
+    let state = |scrape: &Scrape| scrape.state(&pipeline.topic, 1);
+    http.scrape_until(TIMEOUT, |scrape| state(scrape).as_deref() == Some("paused")).await;
+    let commit = network.hold("oncesink", ApiKey::OffsetCommit);
+    pipeline.produce(1).await;
+    commit.wait_until_caught().await;
+
+    // Each failed start would be followed by another claim, which raises the epoch.
+    pipeline.cli("resume @/1").await.assert_success();
+    let epoch =
+        async || pipeline.schema.number("SELECT owner_epoch FROM kafka_offsets WHERE partition_id = 1").await;
+    let resumed = epoch().await;
+    let polls = network.requests("oncesink", ApiKey::ListOffsets);
+    let polls_since = async || network.requests("oncesink", ApiKey::ListOffsets) - polls;
+    eventually_within(TIMEOUT, polls_since, |polls| *polls >= 15).await;
+
+    commit.release();
+    pipeline.wait_for_all_rows().await;
+    assert!(epoch().await <= resumed + 1, "{}", process.text());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_statistics_interval_does_not_make_the_memory_grow() {
+    let mut pipeline = mirroring_pipeline(1).await;
+    let network = Network::in_front_of(pipeline.kafka.bootstrap());
+    pipeline.brokers = network.bootstrap();
+    pipeline.kafka_lines = "statistics.interval.ms = 1".into();
+    let process = pipeline.run();
+    wait_for_mirrored_offsets(&pipeline, vec![10]).await;
+
+    let before = process.anonymous_mb().unwrap();
+    let heartbeats = async || network.requests("oncesink", ApiKey::Heartbeat);
+    let first = heartbeats().await;
+    eventually_within(TIMEOUT, heartbeats, |count| *count >= first + 15).await;
+    let growth = process.anonymous_mb().unwrap() - before;
+    assert!(growth < 10.0, "{growth} MB");
 }
 
 /// Kafka Connect continues in the sink's group, which makes the stored offsets outdated. Only a sink with a

@@ -201,7 +201,7 @@ fn incremental_assign<'a>(
 /// epoch, librdkafka asks the leader whether the log was truncated, and reports that through the writer's
 /// queue.
 ///
-/// A seek fails if librdkafka has deferred the start, as it does during an offset commit.
+/// A seek fails if librdkafka has deferred the start, as it does until an earlier unassign is complete.
 fn seek(client: &SharedClient, starts: &[&FetchStart]) -> Vec<KafkaResult<()>> {
     if starts.is_empty() {
         return Vec::new();

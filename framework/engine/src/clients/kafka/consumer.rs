@@ -242,7 +242,8 @@ pub(crate) fn start_with_membership_and_mirror(
         membership: RebalanceState::new(settings.revoke_deadline),
         was_member: Arc::clone(&was_member),
         shared_membership,
-        committer: mirror.map(|mirror| MirrorCommitter::new(mirror, settings.group_id.clone())),
+        committer: mirror
+            .map(|mirror| MirrorCommitter::new(mirror, settings.group_id.clone(), Instant::now())),
         validations: Validations::default(),
         commands: command_receiver,
         events,
@@ -345,6 +346,7 @@ impl ConsumerThread {
         };
 
         self.validations = Validations::default();
+        self.membership.discard_deferred();
         if let Some(shared) = &self.shared_membership {
             shared.set(None);
         }
@@ -396,10 +398,12 @@ impl ConsumerThread {
             return;
         }
 
-        let assigned = self.membership.places().collect();
-        let Some(offsets) = committer.due(&assigned, Instant::now()) else { return };
-        if let Err(error) = mirror::list(offsets).and_then(|list| self.consumer_queue.commit(&list)) {
-            committer.answered(Err(error), Instant::now());
+        let Some(offsets) = committer.due(|place| self.membership.tenure(place), Instant::now()) else {
+            return;
+        };
+        match mirror::list(&offsets).and_then(|list| self.consumer_queue.commit(&list)) {
+            Ok(()) => self.update_membership(MembershipInput::CommitSent),
+            Err(error) => committer.answered(Err(error), Instant::now()),
         }
     }
 
@@ -527,6 +531,7 @@ impl ConsumerThread {
                 if let Some(committer) = &mut self.committer {
                     committer.answered(answer, Instant::now());
                 }
+                self.update_membership(MembershipInput::CommitAnswered);
             }
             CallbackEvent::Skipping(bytes_per_offset) => {
                 locked(&self.fetch_size).grow_for_skipping(bytes_per_offset, Instant::now());

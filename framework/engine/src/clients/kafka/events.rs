@@ -109,8 +109,8 @@ pub enum FatalErrorKind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConsumerCommand {
     /// Fetch these partitions from these offsets. Each is answered by [`ConsumerEvent::Positioned`] or
-    /// [`ConsumerEvent::Refused`]. While a revocation is pending, the command is deferred until that has been
-    /// answered.
+    /// [`ConsumerEvent::Refused`]. The command is deferred until a pending revocation or offset commit has
+    /// been answered.
     Assign(Vec<FetchStart>),
     /// Stop fetching those of the partitions that are assigned. It is answered by
     /// [`ConsumerEvent::Unassigned`].

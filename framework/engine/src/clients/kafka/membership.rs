@@ -3,7 +3,7 @@
 //!
 //! Invariants: a revocation is answered exactly once. Nothing else is assigned or unassigned while it is
 //! pending, because librdkafka would take that for the answer. A start is carried out only in the tenure in
-//! which its partition was claimed.
+//! which its partition was claimed. It also waits for an offset commit, during which librdkafka cannot seek.
 //!
 //! The subscription does not change while a revocation is pending, or between a loss and the next assignment.
 //! A member without an id that rejoins then would hit an assertion in librdkafka 2.16.0, which aborts the
@@ -27,6 +27,8 @@ pub(super) enum MembershipInput {
         revoke: bool,
     },
     Subscribe(Vec<String>),
+    CommitSent,
+    CommitAnswered,
     /// Time has passed.
     Tick,
 }
@@ -77,6 +79,7 @@ pub(super) struct RebalanceState {
     owned: BTreeMap<TopicPartition, AssignmentEpoch>,
     tenures: u64,
     waiting: Option<PendingRevocation>,
+    is_committing: bool,
     deferred: VecDeque<DeferredCommand>,
     /// The topics to subscribe to once that is safe. A later list includes all topics of an earlier one.
     subscription: Option<Vec<String>>,
@@ -97,6 +100,7 @@ impl RebalanceState {
             owned: BTreeMap::new(),
             tenures: 0,
             waiting: None,
+            is_committing: false,
             deferred: VecDeque::new(),
             subscription: None,
             rejoining_until: None,
@@ -107,8 +111,21 @@ impl RebalanceState {
     /// it is answered. librdkafka takes an unassign that coincides with a loss for its answer, and then
     /// rejoins while we are still waiting.
     pub(super) fn places(&self) -> impl Iterator<Item = &TopicPartition> {
-        let revoked = self.waiting.as_ref().map_or(&[][..], |waiting| &waiting.places);
-        self.owned.keys().filter(|place| !revoked.contains(place))
+        self.owned.keys().filter(|place| !self.is_revoked(place))
+    }
+
+    /// Returns the tenure of a partition, if [`Self::places`] lists it.
+    pub(super) fn tenure(&self, place: &TopicPartition) -> Option<AssignmentEpoch> {
+        self.owned.get(place).copied().filter(|_| !self.is_revoked(place))
+    }
+
+    fn is_revoked(&self, place: &TopicPartition) -> bool {
+        self.waiting.as_ref().is_some_and(|waiting| waiting.places.contains(place))
+    }
+
+    /// Forgets the deferred commands, because the client is about to close.
+    pub(super) fn discard_deferred(&mut self) {
+        self.deferred.clear();
     }
 
     /// Returns when the next [`MembershipInput::Tick`] is needed.
@@ -138,17 +155,29 @@ impl RebalanceState {
                 self.subscription = Some(topics);
                 Vec::new()
             }
-            MembershipInput::Assign(starts) if self.waiting.is_some() => {
+            MembershipInput::Assign(starts) if self.must_defer_starts() => {
                 self.defer(DeferredCommand::Assign(starts))
             }
             MembershipInput::Assign(starts) => self.assign(starts),
             MembershipInput::Unassign { places, revoke: true } if self.is_answer(&places) => {
                 self.answer(places)
             }
-            MembershipInput::Unassign { places, .. } if self.waiting.is_some() => {
+            // An unassign must not overtake a deferred start of its partition.
+            MembershipInput::Unassign { places, .. }
+                if self.waiting.is_some() || !self.deferred.is_empty() =>
+            {
                 self.defer(DeferredCommand::Unassign(places))
             }
             MembershipInput::Unassign { places, .. } => unassign(places),
+
+            MembershipInput::CommitSent => {
+                self.is_committing = true;
+                Vec::new()
+            }
+            MembershipInput::CommitAnswered => {
+                self.is_committing = false;
+                self.release(Vec::new())
+            }
 
             MembershipInput::Tick => match &self.waiting {
                 Some(waiting) if waiting.deadline <= now => {
@@ -214,13 +243,19 @@ impl RebalanceState {
         }
     }
 
+    fn must_defer_starts(&self) -> bool {
+        self.waiting.is_some() || self.is_committing
+    }
+
     fn defer(&mut self, deferred: DeferredCommand) -> Vec<MembershipAction> {
         self.deferred.push_back(deferred);
         Vec::new()
     }
 
     fn release(&mut self, mut actions: Vec<MembershipAction>) -> Vec<MembershipAction> {
-        while let Some(deferred) = self.deferred.pop_front() {
+        while !self.must_defer_starts()
+            && let Some(deferred) = self.deferred.pop_front()
+        {
             actions.extend(match deferred {
                 DeferredCommand::Assign(starts) => self.assign(starts),
                 DeferredCommand::Unassign(places) => unassign(places),

@@ -3,7 +3,8 @@
 //!
 //! Invariants: only offsets that the store has confirmed are committed. They are committed only for
 //! partitions assigned to this member, because brokers accept an offset for any partition from any member.
-//! This module must not block, and a failed commit must not stop anything.
+//! This module must not block, and a failed commit must not stop anything. Only the periodic commit of all
+//! offsets may visit the partitions that have not changed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -12,6 +13,7 @@ use std::time::{Duration, Instant};
 use rdkafka::error::KafkaResult;
 use rdkafka::{Offset, TopicPartitionList};
 
+use super::events::AssignmentEpoch;
 use super::monitor::locked;
 use super::producer::GroupOffset;
 use crate::model::record::TopicPartition;
@@ -26,9 +28,8 @@ pub(crate) const TAKEN: &str = "oncesink: taken over by ";
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum time between two commits during shutdown.
 const SHUTDOWN_INTERVAL: Duration = Duration::from_millis(100);
-/// Unchanged offsets are committed again after this time, because a former owner's commit may have arrived
-/// late.
-const AGAIN_AFTER: Duration = Duration::from_secs(30);
+/// All offsets are committed this often, because a former owner's commit may have arrived late.
+const ALL_EVERY: Duration = Duration::from_secs(30);
 /// The number of consecutive failed commits that causes a warning. Some commits fail in every rebalance.
 const FAILURES_MAX: u32 = 10;
 
@@ -56,11 +57,31 @@ impl FromIterator<GroupOffset> for GroupProgress {
 
 /// The offsets that the supervisor wants mirrored. It shares them with the consumer thread.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct MirroredOffsets(Arc<Mutex<OffsetMap>>);
+pub(crate) struct MirroredOffsets(Arc<Mutex<WantedOffsets>>);
+
+#[derive(Debug, Default)]
+struct WantedOffsets {
+    /// Each offset, with the tenure in which it was read from the store.
+    offsets: BTreeMap<TopicPartition, (i64, AssignmentEpoch)>,
+    /// The partitions whose offsets have not been sent yet.
+    changed: BTreeSet<TopicPartition>,
+}
+
+impl WantedOffsets {
+    fn set(&mut self, place: &TopicPartition, wanted: (i64, AssignmentEpoch)) {
+        if self.offsets.insert(place.clone(), wanted) != Some(wanted) {
+            self.changed.insert(place.clone());
+        }
+    }
+
+    fn mark_all_changed(&mut self) {
+        self.changed = self.offsets.keys().cloned().collect();
+    }
+}
 
 impl MirroredOffsets {
     pub(crate) fn places(&self) -> Vec<TopicPartition> {
-        locked(&self.0).keys().cloned().collect()
+        locked(&self.0).offsets.keys().cloned().collect()
     }
 
     pub(crate) fn warn_behind(group: &str) {
@@ -73,11 +94,22 @@ impl MirroredOffsets {
 
     /// Sets the offset to mirror for a partition. Pass `None` if it is unknown or is not valid in the current
     /// log.
-    pub(crate) fn set(&self, place: &TopicPartition, stored: Option<i64>) {
-        match stored {
-            Some(offset) => locked(&self.0).insert(place.clone(), offset),
-            None => locked(&self.0).remove(place),
-        };
+    pub(crate) fn set(&self, place: &TopicPartition, stored: Option<i64>, tenure: AssignmentEpoch) {
+        let mut wanted = locked(&self.0);
+        if let Some(offset) = stored {
+            wanted.set(place, (offset, tenure));
+        } else {
+            wanted.offsets.remove(place);
+            wanted.changed.remove(place);
+        }
+    }
+
+    /// Replaces the offset of a partition that is mirrored, and keeps its tenure.
+    pub(crate) fn replace(&self, place: &TopicPartition, offset: i64) {
+        let mut wanted = locked(&self.0);
+        if let Some(&(_, tenure)) = wanted.offsets.get(place) {
+            wanted.set(place, (offset, tenure));
+        }
     }
 }
 
@@ -86,54 +118,72 @@ impl MirroredOffsets {
 pub(super) struct MirrorCommitter {
     wanted: MirroredOffsets,
     group: String,
-    /// The offsets that the group has confirmed.
-    confirmed: OffsetMap,
-    /// The offsets of the commit in flight. There is at most one.
-    in_flight: Option<OffsetMap>,
+    /// Whether a commit has no response yet. There is at most one.
+    is_in_flight: bool,
     /// When the last commit was answered.
     last: Option<Instant>,
+    /// When all offsets are committed next.
+    all_due: Instant,
     interval: Duration,
     failures: u32,
 }
 
 impl MirrorCommitter {
-    pub(super) fn new(wanted: MirroredOffsets, group: String) -> Self {
+    pub(super) fn new(wanted: MirroredOffsets, group: String, now: Instant) -> Self {
         Self {
             wanted,
             group,
-            confirmed: OffsetMap::new(),
-            in_flight: None,
+            is_in_flight: false,
             last: None,
+            all_due: now + ALL_EVERY,
             interval: INTERVAL,
             failures: 0,
         }
     }
 
-    /// Returns the offsets to commit now, if any, given the partitions that this member owns.
-    pub(super) fn due(&mut self, ours: &BTreeSet<&TopicPartition>, now: Instant) -> Option<&OffsetMap> {
-        let mut wanted = locked(&self.wanted.0);
-        wanted.retain(|place, _| ours.contains(place));
-        self.confirmed.retain(|place, _| wanted.contains_key(place));
-        let interval = if *wanted == self.confirmed { AGAIN_AFTER } else { self.interval };
-        if wanted.is_empty()
-            || self.in_flight.is_some()
-            || self.last.is_some_and(|last| now < last + interval)
-        {
+    /// Returns the offsets to commit now, if any. `tenure_of` returns the tenure of a partition that this
+    /// member owns.
+    pub(super) fn due(
+        &mut self,
+        tenure_of: impl Fn(&TopicPartition) -> Option<AssignmentEpoch>,
+        now: Instant,
+    ) -> Option<OffsetMap> {
+        if self.is_in_flight || self.last.is_some_and(|last| now < last + self.interval) {
             return None;
         }
-        Some(self.in_flight.insert(wanted.clone()))
+
+        let mut wanted = locked(&self.wanted.0);
+        if now >= self.all_due {
+            self.all_due = now + ALL_EVERY;
+            wanted.mark_all_changed();
+        }
+
+        let mut due = OffsetMap::new();
+        for place in std::mem::take(&mut wanted.changed) {
+            // In a later tenure, another member may have advanced the partition in between.
+            let current = wanted.offsets.get(&place).filter(|(_, tenure)| tenure_of(&place) == Some(*tenure));
+            if let Some(&(offset, _)) = current {
+                due.insert(place, offset);
+            } else {
+                wanted.offsets.remove(&place);
+            }
+        }
+
+        self.is_in_flight = !due.is_empty();
+        self.is_in_flight.then_some(due)
     }
 
     pub(super) fn answered(&mut self, answer: KafkaResult<()>, now: Instant) {
-        self.last = Some(now);
-        let (in_flight, group) = (self.in_flight.take(), &self.group);
-        self.confirmed = in_flight.filter(|_| answer.is_ok()).unwrap_or_default();
+        (self.is_in_flight, self.last) = (false, Some(now));
+        let group = &self.group;
         let Err(error) = answer else {
             if std::mem::take(&mut self.failures) >= FAILURES_MAX {
                 tracing::info!("group {group}: offsets are mirrored again");
             }
             return;
         };
+
+        locked(&self.wanted.0).mark_all_changed();
         self.failures = self.failures.saturating_add(1);
         if self.failures == FAILURES_MAX {
             tracing::warn!(
@@ -147,7 +197,7 @@ impl MirrorCommitter {
     }
 
     pub(super) fn is_behind(&self) -> bool {
-        *locked(&self.wanted.0) != self.confirmed
+        self.is_in_flight || !locked(&self.wanted.0).changed.is_empty()
     }
 
     pub(super) fn end(self) {
@@ -173,34 +223,77 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn offset_of_a_lost_partition_is_not_committed_even_after_reassignment() {
-        let (kept, lost) = (TopicPartition::new("t", 0), TopicPartition::new("t", 1));
-        let (mirror, now) = (MirroredOffsets::default(), Instant::now());
-        let mut committer = MirrorCommitter::new(mirror.clone(), "g".into());
-        mirror.set(&kept, Some(5));
-        mirror.set(&lost, Some(7));
-        let only = OffsetMap::from([(kept.clone(), 5)]);
-        assert_eq!(committer.due(&[&kept].into(), now), Some(&only));
-        committer.answered(Ok(()), now);
-        assert_eq!(committer.due(&[&kept, &lost].into(), now + AGAIN_AFTER), Some(&only));
+    const FIRST: AssignmentEpoch = AssignmentEpoch(1);
+
+    fn place(partition: i32) -> TopicPartition {
+        TopicPartition::new("t", partition)
+    }
+
+    fn offsets<const N: usize>(pairs: [(i32, i64); N]) -> Option<OffsetMap> {
+        Some(pairs.into_iter().map(|(partition, offset)| (place(partition), offset)).collect())
+    }
+
+    /// Returns a mirror in which partition 0 is at offset 5, and partition 1 at offset 7.
+    fn mirror_of_two(now: Instant) -> (MirroredOffsets, MirrorCommitter) {
+        let mirror = MirroredOffsets::default();
+        mirror.set(&place(0), Some(5), FIRST);
+        mirror.set(&place(1), Some(7), FIRST);
+        (mirror.clone(), MirrorCommitter::new(mirror, "g".into(), now))
     }
 
     #[test]
-    fn commits_go_one_at_a_time_and_are_repeated_until_they_are_confirmed() {
-        let (place, mirror, now) = (TopicPartition::new("t", 0), MirroredOffsets::default(), Instant::now());
-        let (mut committer, ours) = (MirrorCommitter::new(mirror.clone(), "g".into()), [&place].into());
-        mirror.set(&place, Some(5));
-        assert!(committer.due(&ours, now).is_some());
-        assert!(committer.due(&ours, now + INTERVAL).is_none(), "one is under way");
+    fn offset_of_a_lost_partition_is_not_committed_even_after_reassignment() {
+        let now = Instant::now();
+        for later_tenure in [None, Some(AssignmentEpoch(2))] {
+            let tenure_of =
+                |place: &TopicPartition| if place.partition == 0 { Some(FIRST) } else { later_tenure };
+            let (_, mut committer) = mirror_of_two(now);
+
+            assert_eq!(committer.due(tenure_of, now), offsets([(0, 5)]));
+            committer.answered(Ok(()), now);
+            assert_eq!(committer.due(tenure_of, now + ALL_EVERY), offsets([(0, 5)]));
+        }
+    }
+
+    #[test]
+    fn commits_go_one_at_a_time_and_a_failed_one_repeats_all_offsets() {
+        let (ours, now) = (|_: &TopicPartition| Some(FIRST), Instant::now());
+        let (mirror, mut committer) = mirror_of_two(now);
+        assert!(committer.due(ours, now).is_some());
+        mirror.set(&place(0), Some(3), FIRST);
+        assert_eq!(committer.due(ours, now + INTERVAL), None, "one is under way");
+
         let now = now + INTERVAL;
-        committer.answered(Err(KafkaError::Canceled), now);
-        assert!(committer.due(&ours, now).is_none(), "partitions can start after a slow commit");
-        assert!(committer.is_behind() && committer.due(&ours, now + INTERVAL).is_some());
-        committer.answered(Ok(()), now + INTERVAL);
-        assert!(!committer.is_behind() && committer.due(&ours, now + INTERVAL * 2).is_none());
-        mirror.set(&place, Some(3));
-        assert!(committer.due(&ours, now + INTERVAL).is_none(), "it rests");
-        assert!(committer.due(&ours, now + INTERVAL * 2).is_some(), "a reset is mirrored");
+        committer.answered(Ok(()), now);
+        assert_eq!(committer.due(ours, now), None, "partitions can start after a slow commit");
+        assert_eq!(committer.due(ours, now + INTERVAL), offsets([(0, 3)]), "a reset is mirrored");
+
+        committer.answered(Err(KafkaError::Canceled), now + INTERVAL);
+        assert!(committer.is_behind());
+        assert_eq!(committer.due(ours, now + INTERVAL * 2), offsets([(0, 3), (1, 7)]));
+        assert!(committer.is_behind(), "the commit may still fail");
+        committer.answered(Ok(()), now + INTERVAL * 2);
+        assert!(!committer.is_behind());
+    }
+
+    #[test]
+    fn an_idle_partition_is_committed_when_it_is_claimed_and_every_thirty_seconds() {
+        let (ours, began) = (|_: &TopicPartition| Some(FIRST), Instant::now());
+        let (mirror, mut committer) = mirror_of_two(began);
+
+        let mut commits_of_idle = Vec::new();
+        for second in 0..70 {
+            let now = began + Duration::from_secs(second);
+            mirror.set(&place(0), Some(second as i64), FIRST);
+            if second == 40 {
+                mirror.set(&place(1), None, FIRST);
+            }
+            mirror.set(&place(1), Some(7), FIRST);
+
+            let due = committer.due(ours, now).expect("the active partition");
+            committer.answered(Ok(()), now);
+            commits_of_idle.extend(due.contains_key(&place(1)).then_some(second));
+        }
+        assert_eq!(commits_of_idle, [0, 30, 40, 60]);
     }
 }

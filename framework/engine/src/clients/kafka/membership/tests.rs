@@ -122,6 +122,28 @@ fn commands_are_queued_in_order_during_a_revocation() {
 }
 
 #[test]
+fn starts_wait_for_a_commit_but_a_revocation_does_not() {
+    let now = Instant::now();
+    let unassign = |partition, revoke| MembershipInput::Unassign { places: places([partition]), revoke };
+    let mut member = member(now);
+    member.step(MembershipInput::CommitSent, now);
+    assert_eq!(member.step(unassign(0, false), now)[0], MembershipAction::Unassign(places([0])));
+
+    assert_eq!(member.step(MembershipInput::Assign(vec![start(0, 1), start(1, 1)]), now), []);
+    assert_eq!(member.step(unassign(0, false), now), []);
+    member.step(MembershipInput::Revoked(places([1])), now);
+    let answer = member.step(unassign(1, true), now);
+    assert_eq!((answer.len(), &answer[0]), (2, &MembershipAction::AnswerRevoke(places([1]))));
+
+    let actions = member.step(MembershipInput::CommitAnswered, now);
+    assert_eq!(refusals(&actions), [1]);
+    assert_eq!(
+        actions[1..3],
+        [MembershipAction::Assign(vec![start(0, 1)]), MembershipAction::Unassign(places([0]))]
+    );
+}
+
+#[test]
 fn a_late_answer_to_one_revoke_does_not_answer_the_next() {
     let now = Instant::now();
     let mut member = waiting(now);
@@ -174,6 +196,7 @@ enum SimulatedStep {
     Lost,
     Assign(i32, u64),
     Unassign(BTreeSet<i32>, bool),
+    Commit,
     Wait,
 }
 
@@ -185,6 +208,7 @@ fn moves() -> impl Strategy<Value = Vec<SimulatedStep>> {
         Just(SimulatedStep::Lost),
         (0..4_i32, 0..6_u64).prop_map(|(partition, tenure)| SimulatedStep::Assign(partition, tenure)),
         (set(), any::<bool>()).prop_map(|(places, revoke)| SimulatedStep::Unassign(places, revoke)),
+        Just(SimulatedStep::Commit),
         Just(SimulatedStep::Wait),
     ];
     proptest::collection::vec(one, 0..40)
@@ -196,6 +220,7 @@ fn moves() -> impl Strategy<Value = Vec<SimulatedStep>> {
 struct SimulatedGroup {
     held: BTreeSet<i32>,
     revoking: Option<BTreeSet<i32>>,
+    is_committing: bool,
     answers: usize,
     asked: usize,
 }
@@ -213,6 +238,7 @@ impl SimulatedGroup {
                 }
                 MembershipAction::Assign(starts) => {
                     assert!(self.revoking.is_none(), "assigned while a revoke waits");
+                    assert!(!self.is_committing, "assigned during a commit");
                     assert!(starts.iter().all(|start| self.held.contains(&start.place.partition)));
                     *commands -= starts.len();
                 }
@@ -261,6 +287,10 @@ proptest! {
                     commands += 1;
                     MembershipInput::Unassign { places: places(some), revoke }
                 }
+                SimulatedStep::Commit => {
+                    group.is_committing = !group.is_committing;
+                    if group.is_committing { MembershipInput::CommitSent } else { MembershipInput::CommitAnswered }
+                }
                 SimulatedStep::Wait => {
                     now += REVOKE_DEADLINE;
                     MembershipInput::Tick
@@ -270,8 +300,10 @@ proptest! {
             let actions = member.step(input, now);
             group.check(&actions, &mut commands);
         }
-        let actions = member.step(MembershipInput::Tick, now + REVOKE_DEADLINE);
-        group.check(&actions, &mut commands);
+        group.is_committing = false;
+        for input in [MembershipInput::CommitAnswered, MembershipInput::Tick] {
+            group.check(&member.step(input, now + REVOKE_DEADLINE), &mut commands);
+        }
         prop_assert_eq!(group.answers, group.asked);
         prop_assert_eq!(commands, 0);
         prop_assert!(group.revoking.is_none());
@@ -285,4 +317,8 @@ fn partition_is_not_listed_while_its_revocation_is_pending() {
     membership.step(MembershipInput::Assigned(vec![kept.clone(), revoked.clone()]), Instant::now());
     membership.step(MembershipInput::Revoked(vec![revoked]), Instant::now());
     assert_eq!(Vec::from_iter(membership.places()), [&kept]);
+    assert_eq!(
+        Vec::from_iter(places(0..2).iter().map(|place| membership.tenure(place))),
+        [Some(AssignmentEpoch(1)), None]
+    );
 }

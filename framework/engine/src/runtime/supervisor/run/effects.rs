@@ -6,28 +6,24 @@ impl<S: Store> Supervisor<S> {
     pub(super) fn step(&mut self, event: PartitionEvent) {
         self.has_unpublished_changes = true;
 
-        // This is by far the most frequent event, and it has no effects.
-        if matches!(event, PartitionEvent::Stored { .. }) {
-            self.partitions.step(event);
-            return;
-        }
-
-        // The excluded events occur for each of thousands of partitions, so they skip the cleanup below.
+        // The excluded events are frequent, or occur for each of thousands of partitions, so they skip the
+        // cleanup below.
         let may_end_claims = !matches!(
             event,
-            PartitionEvent::Claimed { .. }
+            PartitionEvent::Stored { .. }
+                | PartitionEvent::Claimed { .. }
                 | PartitionEvent::HandedOver { .. }
                 | PartitionEvent::Positioned { .. }
         );
 
-        if let Some(mirror) = &self.mirror {
-            mirror.update(&self.partitions);
-        }
-
+        let places = event.places().to_vec();
         for effect in self.partitions.step(event) {
             self.carry_out(effect);
         }
 
+        if let Some(mirror) = &self.mirror {
+            mirror.update(&places, &self.partitions);
+        }
         if may_end_claims {
             self.claims.cancel_outdated(&self.partitions);
         }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::clients::kafka::MirroredOffsets;
+use crate::model::record::TopicPartition;
 use crate::model::store::Store;
 use crate::runtime::supervisor::state::{PartitionMachine, PartitionState};
 
@@ -20,10 +21,11 @@ impl<S: Store> OffsetMirror<S> {
         Self { store: Arc::clone(store), offsets }
     }
 
-    /// Updates the mirrored offsets. It is called at every tick, and before any event that may remove a
-    /// partition.
-    pub(super) fn update(&self, partitions: &PartitionMachine) {
-        for (place, partition) in partitions.iter() {
+    /// Updates the mirrored offsets of the partitions that an event has concerned. One that the event has
+    /// removed keeps its offset, which is committed for as long as the group leaves the partition with us.
+    pub(super) fn update(&self, places: &[TopicPartition], partitions: &PartitionMachine) {
+        for place in places {
+            let Some(partition) = partitions.get(place) else { continue };
             let offset = match &partition.lifecycle {
                 // Another owner may have moved the offset, and the position that a claim finds is not checked
                 // yet.
@@ -33,7 +35,7 @@ impl<S: Store> OffsetMirror<S> {
                 PartitionState::Halted(halt) if !halt.in_place || halt.read_to.is_some() => None,
                 _ => partition.stored,
             };
-            self.offsets.set(place, offset);
+            self.offsets.set(place, offset, partition.assignment_epoch);
         }
     }
 
@@ -41,7 +43,7 @@ impl<S: Store> OffsetMirror<S> {
     /// reporting what its last transaction stored.
     pub(super) async fn finish(&self, group: &str) {
         match tokio::time::timeout(READ_MAX, self.store.rows(&self.offsets.places())).await {
-            Ok(Ok(rows)) => rows.iter().for_each(|row| self.offsets.set(&row.place, Some(row.offset))),
+            Ok(Ok(rows)) => rows.iter().for_each(|row| self.offsets.replace(&row.place, row.offset)),
             _ => MirroredOffsets::warn_behind(group),
         }
     }

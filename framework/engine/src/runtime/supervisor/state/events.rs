@@ -361,6 +361,34 @@ pub(crate) enum PartitionEvent {
     DrainOverdue,
 }
 
+impl PartitionEvent {
+    /// Returns the partitions that the event names. It can remove others, but does not change their offsets,
+    /// claim them or halt them.
+    pub(crate) fn places(&self) -> &[TopicPartition] {
+        match self {
+            Self::Assigned { places, .. }
+            | Self::Revoked(places)
+            | Self::Lost(places)
+            | Self::Unassigned(places) => places,
+            Self::Claimed { place, .. }
+            | Self::ClaimHalted { place, .. }
+            | Self::HandedOver { place, .. }
+            | Self::Released { place, .. }
+            | Self::Positioned { place, .. }
+            | Self::NotPositioned { place, .. }
+            | Self::Stored { place, .. }
+            | Self::Refenced { place, .. }
+            | Self::Gone { place, .. }
+            | Self::Stray { place, .. }
+            | Self::RowChangedExternally(place)
+            | Self::Halt { place, .. } => std::slice::from_ref(place),
+            Self::ClientLost | Self::RevokeOverdue | Self::Tick(_) | Self::Shutdown | Self::DrainOverdue => {
+                &[]
+            }
+        }
+    }
+}
+
 /// An action that the partition state machine asks the event loop to carry out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum PartitionEffect {
