@@ -107,6 +107,10 @@ impl TopicSet {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(Arc::clone(topic))
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).is_empty()
+    }
+
     pub(super) fn contains(&self, topic: &Arc<str>) -> bool {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).contains(topic)
     }

@@ -25,7 +25,7 @@ const EVERY: Duration = Duration::from_secs(5);
 /// The timeout of one check. A check that hangs is abandoned, and the next one tries again.
 const LOOK_MAX: Duration = Duration::from_secs(10);
 /// The time within which one of our processes claims a partition that it was assigned.
-const CLAIMS_WITHIN: Duration = Duration::from_secs(10);
+pub(super) const CLAIMS_WITHIN: Duration = Duration::from_secs(10);
 
 /// A partition that is assigned to a foreign group member.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -214,7 +214,7 @@ impl LiveSink {
     /// Records that the sink has passed its startup checks, and clears an earlier failure.
     pub(crate) fn set_started(&self) {
         self.started.store(true, Ordering::Relaxed);
-        self.rollout().waits_for_connect = false;
+        self.rollout().waits_for_other_program = false;
         self.clear_stall(&StallScope::Sink, StallCause::Ended);
     }
 
@@ -243,7 +243,7 @@ impl LiveSink {
     #[doc(hidden)]
     pub fn can_take_over(&self) -> Result<(), String> {
         let progress = self.rollout().clone();
-        if progress.waits_for_connect {
+        if progress.waits_for_other_program {
             return Ok(());
         }
         self.started()?;
@@ -336,8 +336,8 @@ impl LiveSink {
         };
         self.started.store(false, Ordering::Relaxed);
         self.set_joined(false);
-        let waits_for_connect = matches!(ended, SinkOutcome::Refused(failure) if failure.has_cause(FailureCause::ConnectIsRunning));
-        *self.rollout() = RolloutProgress { waits_for_connect, ..RolloutProgress::default() };
+        let waits_for_other_program = matches!(ended, SinkOutcome::Refused(failure) if failure.has_cause(FailureCause::ConnectIsRunning));
+        *self.rollout() = RolloutProgress { waits_for_other_program, ..RolloutProgress::default() };
         stall_table.raise_stall(StallScope::Sink, StallCause::Ended, "", &why, Instant::now());
     }
 

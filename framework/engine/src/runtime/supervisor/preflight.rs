@@ -27,6 +27,7 @@ mod moved_topics;
 mod new_targets;
 mod other_groups;
 mod registration;
+mod shared_group;
 mod steps;
 mod table_facts;
 mod takeover;
@@ -45,6 +46,7 @@ use self::hazards::HazardGuard;
 use self::matches::{MatchedTopic, PatternMatches};
 use self::moved_topics::MoveCheck;
 pub(crate) use self::new_targets::check_new_targets;
+use self::shared_group::SharedGroup;
 use self::steps::{ClusterFacts, StartupChecks};
 use self::table_facts::record_table_facts;
 use self::takeover::InheritedTables;
@@ -206,8 +208,16 @@ pub(crate) async fn run_checks(
     let connector = target_config.connector;
     let checks =
         StartupChecks { settings, store, connector, monitor: &monitor, selection: &selection, live, retry };
-    let FoundTopics { cluster, topics, opened, offsets_table } =
-        find_topics(&checks, target_config, event_id_store.as_deref()).await?;
+    let FoundTopics { cluster, topics, opened, offsets_table } = loop {
+        let found = find_topics(&checks, target_config, event_id_store.as_deref()).await?;
+
+        // A relay and a sink to Kafka have other guards. After its target was emptied, a sink would take its
+        // own replicas for another sink.
+        let may_wait = handover.own_group.is_some() && claimed_before.is_empty();
+        if !may_wait || !wait_outside_group(&checks, target_config, &found.topics).await? {
+            break found;
+        }
+    };
 
     // Take possession of a database that supports only one process, and announce what the sink guarantees.
     // Possession precedes `refuse_unsafe_start`, which can already write to the database in a real start.
@@ -309,6 +319,32 @@ async fn find_topics(
 
     let (opened, topics) = checks.select_topics(&patterns, writable_topics, &cluster).await?;
     Ok(FoundTopics { cluster, topics, opened, offsets_table })
+}
+
+/// Lets a real start wait while the members of its group write to another database. Returns whether it has
+/// waited, after which the topics and tables may have changed.
+async fn wait_outside_group(
+    checks: &StartupChecks<'_>,
+    target_config: &ErasedConfig,
+    topics: &SelectedTopics,
+) -> Result<bool, Failure> {
+    let StartupChecks { settings, store, live: Some(live), .. } = *checks else { return Ok(false) };
+    let group = SharedGroup { checks, partitions: &topics.partitions_with_left_out };
+    let Some(conflict) = group.find_conflict().await? else { return Ok(false) };
+
+    // A waiting process lets a rollout stop the old ones, so it must not be refused only afterwards.
+    let connector = ErasedConnector { store: Arc::clone(store), config: target_config.clone() };
+    if let Err(failure) = check_erased(settings.clone(), connector, None).await
+        && failure.class == Class::Fatal
+    {
+        return Err(failure);
+    }
+
+    if settings.until_end {
+        return Err(Failure::fatal(conflict));
+    }
+    group.wait(&conflict, live).await;
+    Ok(true)
 }
 
 /// The result of [`refuse_unsafe_start`].

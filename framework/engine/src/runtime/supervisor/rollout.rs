@@ -10,8 +10,8 @@ pub(crate) struct RolloutProgress {
     pub(crate) offsets: Option<Result<(), String>>,
     /// Whether the consumer group has accepted this process, or only another member keeps it out.
     pub(crate) is_admitted: bool,
-    /// Whether the sink is new and waits for Kafka Connect to stop. It then has nothing to take over from us.
-    pub(crate) waits_for_connect: bool,
+    /// Whether the sink is new, and waits for Kafka Connect or a sink for another database to stop.
+    pub(crate) waits_for_other_program: bool,
 }
 
 impl RolloutProgress {

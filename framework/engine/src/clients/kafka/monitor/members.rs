@@ -103,8 +103,8 @@ impl Monitor {
     }
 
     /// Returns the live members of a consumer group, or none if the brokers do not describe it to us.
-    pub(crate) async fn visible_members(&self, group: &str) -> Result<Vec<GroupMember>, MonitorError> {
-        Ok(self.describe_members(group, AdminError::is_permanent).await?.members)
+    pub(crate) async fn visible_group(&self, group: &str) -> Result<GroupMembers, MonitorError> {
+        self.describe_members(group, AdminError::is_permanent).await
     }
 
     async fn describe_members(

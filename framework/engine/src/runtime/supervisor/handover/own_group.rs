@@ -38,7 +38,7 @@ impl OwnGroup {
         }
 
         // Unlike a listing, this needs no other broker than the group's coordinator.
-        let members = self.0.monitor.visible_members(&self.0.name).await.map_err(starts::from_kafka)?;
+        let members = self.0.monitor.visible_group(&self.0.name).await.map_err(starts::from_kafka)?.members;
         self.refuse_connect(members.iter().map(|member| (&*member.client_id, &*member.host)))?;
 
         let differing = topics.values().flat_map(|start| {
