@@ -247,6 +247,11 @@ impl SuggestedCommand {
         Self::new(HARMLESS_START, command_line("reset", Some(sink), topic, &options))
     }
 
+    /// Returns whether the command can name several partitions.
+    pub(crate) fn accepts_several(&self) -> bool {
+        self.resume.is_some()
+    }
+
     /// Returns the same advice for other partitions or topics, if its command accepts several.
     pub(crate) fn for_places(&self, places: &[String]) -> Option<Self> {
         let ResumeCommandParts { sink, options } = self.resume.as_ref()?;

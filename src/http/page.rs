@@ -16,6 +16,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use minijinja::value::Serde;
 use minijinja::{Environment, context};
+use oncesink::internal::names;
 use serde::Serialize;
 use tokio::sync::Mutex;
 
@@ -23,7 +24,7 @@ use self::chart::SvgChart;
 use crate::output::{counted, grouped, timestamp};
 use crate::overview::LatestSnapshot;
 use crate::overview::snapshot::{
-    ConnectionKind, GroupKind, HistoryPoint, Severity, SinkStatus, StatusSnapshot,
+    ConnectionKind, GroupKind, HistoryPoint, PartitionStatus, Severity, SinkStatus, StatusSnapshot,
 };
 use crate::overview::wording::duration;
 
@@ -128,6 +129,7 @@ fn render(snapshot: Option<&StatusSnapshot>) -> Result<String, String> {
     environment.add_filter("number", move |value: Option<f64>| or_unknown(value.map(number)));
     environment.add_filter("compact", compact);
     environment.add_filter("duration", move |seconds: Option<f64>| or_unknown(seconds.map(duration)));
+    environment.add_filter("field", names::kept_field);
     environment.add_filter("utc", timestamp);
     environment.add_filter("ago", move |then: Option<i64>, now: i64| {
         or_unknown(then.map(|then| format!("{} ago", duration(now.saturating_sub(then) as f64 / 1000.0))))
@@ -140,11 +142,12 @@ fn render(snapshot: Option<&StatusSnapshot>) -> Result<String, String> {
 fn values(snapshot: &StatusSnapshot) -> minijinja::Value {
     let (now, history) = (snapshot.collected_at_ms, &snapshot.flow.history);
     let lag = |point: &HistoryPoint| point.lag_records.map(|lag| lag as f64);
-    let extras = |sink: &SinkStatus| SinkChartAndLegend {
+    let extras = |sink: &SinkStatus| SinkExtras {
         chart: SvgChart::new(&sink.flow.history, now, lag),
+        marks: sink.partitions.iter().map(PartitionMark::of).collect(),
         legend: legend(sink),
     };
-    let sink_extras: Vec<SinkChartAndLegend> = snapshot.sinks.iter().map(extras).collect();
+    let sink_extras: Vec<SinkExtras> = snapshot.sinks.iter().map(extras).collect();
     let is_complete = snapshot
         .connections
         .iter()
@@ -160,32 +163,49 @@ fn values(snapshot: &StatusSnapshot) -> minijinja::Value {
     }
 }
 
+/// What the page shows of a sink in addition to its status.
 #[derive(Serialize)]
-struct SinkChartAndLegend {
+struct SinkExtras {
     chart: SvgChart,
+    /// One for each partition.
+    marks: Vec<PartitionMark>,
     legend: Vec<LegendEntry>,
 }
 
-/// One colour in the map of a sink's partitions.
+/// The colour and the word for a partition, in the map, its legend and the table.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize)]
+struct PartitionMark {
+    level: Severity,
+    is_behind: bool,
+    label: &'static str,
+}
+
+impl PartitionMark {
+    fn of(partition: &PartitionStatus) -> Self {
+        let is_behind = partition.is_behind && partition.level == Severity::Ok;
+        let label = if is_behind {
+            "behind"
+        } else if partition.is_paused_at_a_stop() {
+            "paused, stopped"
+        } else {
+            partition.state.word()
+        };
+        Self { level: partition.worst_level(), is_behind, label }
+    }
+}
+
 #[derive(Serialize)]
 struct LegendEntry {
-    class: String,
-    label: String,
+    mark: PartitionMark,
     partitions: usize,
 }
 
 fn legend(sink: &SinkStatus) -> Vec<LegendEntry> {
-    let mut counts: BTreeMap<(Severity, bool, &str), usize> = BTreeMap::new();
+    let mut counts = BTreeMap::new();
     for partition in &sink.partitions {
-        let is_behind = partition.is_behind && partition.level == Severity::Ok;
-        *counts.entry((partition.level, is_behind, partition.state.word())).or_default() += 1;
+        *counts.entry(PartitionMark::of(partition)).or_default() += 1;
     }
-    let entries = counts.into_iter().rev().map(|((level, is_behind, state), partitions)| LegendEntry {
-        class: format!("{}{}", level.name(), if is_behind { " behind" } else { "" }),
-        label: if is_behind { "behind" } else { state }.to_owned(),
-        partitions,
-    });
-    entries.collect()
+    counts.into_iter().rev().map(|(mark, partitions)| LegendEntry { mark, partitions }).collect()
 }
 
 /// Describes how much is being watched, such as `2 sinks · 1 relay · 12 partitions`.

@@ -120,6 +120,11 @@ impl SnapshotBuilder {
                 problems::of_sink(sink, stored, seen.cluster.as_ref(), seen.stalls.get(&stored.group));
             sink.level = found.iter().map(|problem| problem.level).fold(sink.level, Severity::max);
             all_problems.extend(found);
+
+            // A small lag proves nothing while the sink may be unable to write.
+            if sink.level >= Severity::Warning && sink.flow.trend == LagTrend::CaughtUp {
+                sink.flow.trend = LagTrend::Unknown;
+            }
         }
         all_problems.sort_by_key(|problem| Reverse(problem.level));
         sinks.sort_by(|a, b| (b.level, &a.name).cmp(&(a.level, &b.name)));
@@ -226,7 +231,9 @@ fn sink(
         partition_status(stored, cluster, clock, &facts, used_by)
     };
     let mut partitions: Vec<PartitionStatus> = positions.filter_map(assess).collect();
-    partitions.sort_by_key(|partition| Reverse(partition.level));
+    partitions.sort_by_cached_key(|partition| {
+        Reverse((partition.worst_level(), partition.is_behind, partition.lag_records))
+    });
 
     let outbox = outbox_status(stored);
     let flow = lag_of_sink(stored.kind, outbox.as_ref(), &partitions);

@@ -14,6 +14,8 @@ const NOT_FALLING_MS: i64 = 20_000;
 /// A lag below both of these limits is normal.
 const BEHIND_RECORDS: i64 = 1000;
 const BEHIND_SECONDS: f64 = 30.0;
+/// No lag is normal if its records are this old, and nothing is being written.
+const WAITING_SECONDS: f64 = 10.0;
 /// A lag that takes less time than this to process is also normal.
 const IN_FLIGHT_SECONDS: f64 = 3.0;
 
@@ -60,14 +62,14 @@ impl LagHistory {
 }
 
 /// Returns the throughput at the last reading. It is not measured across a gap, a new partition, a rewind or
-/// a new epoch, so that the records that a reset passes over do not count.
+/// a move in a new epoch, so that the records that a reset passes over do not count.
 fn rate(readings: &[(i64, LagReading)]) -> Option<f64> {
     let ((now, last), earlier) = readings.split_last()?;
     let end = last.position?;
     let (mut since, mut start) = (*now, end);
     for (at, reading) in earlier.iter().rev() {
-        let is_same_run = (reading.is_local, reading.partitions, reading.epochs)
-            == (last.is_local, last.partitions, last.epochs);
+        let is_same_run = (reading.is_local, reading.partitions) == (last.is_local, last.partitions)
+            && (reading.epochs == last.epochs || reading.position == Some(start));
         match reading.position {
             Some(position) if position <= start && is_same_run => {
                 (since, start) = (*at, position);
@@ -92,14 +94,16 @@ pub(super) fn trend(points: &[HistoryPoint], lag_seconds: Option<f64>) -> (LagTr
     };
     let in_flight = last.records_per_second.unwrap_or(0.0) * IN_FLIGHT_SECONDS;
     if !is_behind(lag, lag_seconds) || lag as f64 <= in_flight {
-        return (LagTrend::CaughtUp, None);
+        let is_waiting = in_flight == 0.0 && lag_seconds.is_some_and(|seconds| seconds >= WAITING_SECONDS);
+        return (if is_waiting && lag > 0 { LagTrend::Behind } else { LagTrend::CaughtUp }, None);
     }
 
+    // What came before a far smaller lag belongs to an earlier backlog.
     let mut recent: Vec<(i64, i64)> = Vec::new();
     for point in points.iter().rev() {
         let Some(then) = point.lag_records else { break };
         recent.push((last.at_ms - point.at_ms, then));
-        if last.at_ms - point.at_ms >= TREND_MS {
+        if last.at_ms - point.at_ms >= TREND_MS || then.saturating_mul(2) < lag {
             break;
         }
     }
@@ -108,7 +112,8 @@ pub(super) fn trend(points: &[HistoryPoint], lag_seconds: Option<f64>) -> (LagTr
     let (peak_age, peak) = recent.iter().rev().copied().max_by_key(|(_, lag)| *lag).unwrap_or((0, lag));
     let (observed, oldest) = recent.last().copied().unwrap_or((0, lag));
     let had_backlog = observed >= NOT_FALLING_MS && oldest.saturating_mul(2) >= lag;
-    if peak > lag && !(had_backlog && oldest <= lag) {
+    let has_grown_again = recent.iter().any(|(age, then)| (RATE_MS..peak_age).contains(age) && *then < lag);
+    if peak > lag && !has_grown_again && !(had_backlog && oldest <= lag) {
         let seconds = lag as f64 * peak_age as f64 / 1000.0 / (peak - lag) as f64;
         (LagTrend::CatchingUp, Some(seconds.ceil()))
     } else if had_backlog || (observed >= TREND_MS && is_behind(0, lag_seconds)) {
@@ -142,10 +147,30 @@ mod tests {
             (&[0, 0, 0, 9000], (LagTrend::Behind, None)),
             (&[5000, 5000, 5000], (LagTrend::NotCatchingUp, None)),
             (&[5000, 7000, 9000, 8900], (LagTrend::NotCatchingUp, None)),
+            (&[7400, 0, 1141, 1680], (LagTrend::Behind, None)),
+            (&[7400, 1100, 1400, 1700], (LagTrend::NotCatchingUp, None)),
         ] {
             assert_eq!(trend(&lags(history), None), expected, "{history:?}");
         }
         assert_eq!(trend(&lags(&[400, 400, 400]), Some(90.0)).0, LagTrend::NotCatchingUp);
+    }
+
+    #[test]
+    fn a_small_lag_is_not_caught_up_if_its_records_wait_and_nothing_is_written() {
+        let trend_of = |records_per_second, lag_seconds| {
+            trend(&[HistoryPoint { at_ms: 0, lag_records: Some(433), records_per_second }], Some(lag_seconds))
+                .0
+        };
+
+        assert_eq!(trend_of(Some(0.0), 22.0), LagTrend::Behind);
+        assert_eq!([trend_of(Some(0.0), 2.0), trend_of(Some(50.0), 22.0)], [LagTrend::CaughtUp; 2]);
+    }
+
+    #[test]
+    fn a_sink_that_keeps_claiming_without_progress_has_a_throughput_of_zero() {
+        let reading =
+            |epochs| LagReading { position: Some(100), epochs: Some(epochs), ..LagReading::default() };
+        assert_eq!(rate(&[(0, reading(1)), (2000, reading(2))]), Some(0.0));
     }
 
     #[test]

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink::internal::kafka::TopicState;
-use oncesink::internal::store::pauses::PausedRowReason;
 use oncesink::{TopicPartition, command_hints};
 
 use super::assess::ProcessStalls;
@@ -60,7 +59,9 @@ pub(super) fn of_sink(
         let reason = format!(
             "the lag is {lag} and is not falling. Records arrive at least as fast as they are written"
         );
-        problems.push(warning("The lag is not falling".to_owned(), &reason, Vec::new()));
+        let behind =
+            sink.partitions.iter().filter(|partition| partition.is_behind).map(PartitionStatus::name);
+        problems.push(warning("The lag is not falling".to_owned(), &reason, behind.collect()));
     }
 
     problems.into_iter().map(|problem| StatusProblem { sink: Some(sink.name.clone()), ..problem }).collect()
@@ -119,7 +120,12 @@ fn sentence(subject: &str, count: usize, state: PartitionState) -> String {
 fn of_states(sink: &SinkStatus, cluster: Option<&ClusterView>) -> Vec<StatusProblem> {
     let members_error = cluster.and_then(|cluster| cluster.members.get(&sink.group)?.as_ref().err());
     let mut similar: BTreeMap<(PartitionState, Option<&String>), Vec<&PartitionStatus>> = BTreeMap::new();
-    for partition in sink.partitions.iter().filter(|partition| partition.level > Severity::Ok) {
+
+    // The order must not depend on the lag, or a command would change while it is being copied.
+    let mut troubled =
+        Vec::from_iter(sink.partitions.iter().filter(|partition| partition.level > Severity::Ok));
+    troubled.sort_by_key(|partition| (&partition.topic, partition.partition));
+    for partition in troubled {
         let reason = match partition.state {
             // The failed connection to Kafka is already reported as a problem of its own.
             PartitionState::Unknown if cluster.is_none() => continue,
@@ -133,8 +139,11 @@ fn of_states(sink: &SinkStatus, cluster: Option<&ClusterView>) -> Vec<StatusProb
         |((state, reason), affected): ((PartitionState, Option<&String>), Vec<&PartitionStatus>)| {
             let partitions: Vec<String> = affected.iter().map(|partition| partition.name()).collect();
             let shared = shared_fixes(sink, &affected);
+            let fixes_apply_to_all = shared.is_some();
+            let fixes = shared.unwrap_or_else(|| separate_fixes(&affected));
+
             let title = sentence(&subject(&partitions), partitions.len(), state);
-            let (level, title) = if affected.iter().all(|partition| is_paused_at_a_stop(partition)) {
+            let (level, title) = if affected.iter().all(|partition| partition.is_paused_at_a_stop()) {
                 (Severity::of(PartitionState::Stopped), format!("{title}, and also stopped"))
             } else {
                 (Severity::of(state), title)
@@ -144,19 +153,14 @@ fn of_states(sink: &SinkStatus, cluster: Option<&ClusterView>) -> Vec<StatusProb
                 sink: None,
                 title,
                 reason: reason.cloned(),
-                fixes_apply_to_all: shared.is_some(),
-                fixes: shared.unwrap_or_else(|| separate_fixes(&affected)),
+                partition_fixes: partition_fixes(&affected, &fixes),
+                fixes_apply_to_all,
+                fixes,
                 is_obstacle: false,
                 partitions,
             }
         };
     similar.into_iter().map(problem).collect()
-}
-
-fn is_paused_at_a_stop(partition: &PartitionStatus) -> bool {
-    let stored = partition.state_reason.as_deref().zip(partition.stored_offset);
-    partition.state == PartitionState::Paused
-        && stored.is_some_and(|(reason, offset)| PausedRowReason::parse(reason, offset).is_also_stopped())
 }
 
 /// Returns the commands that help all of these partitions at once, if there are such commands.
@@ -173,6 +177,13 @@ fn shared_fixes(sink: &SinkStatus, affected: &[&PartitionStatus]) -> Option<Vec<
     let together = shared(first);
     (!together.is_empty() && affected.iter().all(|partition| shared(partition) == together))
         .then_some(together)
+}
+
+/// Returns the alternatives that cannot name several partitions, unless they are among the `shown` commands.
+fn partition_fixes(affected: &[&PartitionStatus], shown: &[SuggestedCommand]) -> Vec<SuggestedCommand> {
+    let mut known = BTreeSet::from_iter(shown.iter().map(|fix| &fix.command));
+    let alternatives = affected.iter().flat_map(|partition| &partition.alternatives);
+    alternatives.filter(|fix| !fix.accepts_several() && known.insert(&fix.command)).cloned().collect()
 }
 
 /// Returns the command of each partition, without listing one for each of many.

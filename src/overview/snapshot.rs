@@ -2,6 +2,7 @@
 //!
 //! The JSON is documented in `docs/operations/status-page.md`. Members may be added, but not changed.
 
+use oncesink::internal::store::pauses::PausedRowReason;
 use oncesink::internal::unknown_fields::RecentField;
 use serde::{Deserialize, Serialize};
 
@@ -58,15 +59,6 @@ impl Severity {
             PartitionState::Stopped | PartitionState::Refused | PartitionState::NoProcess => Self::Critical,
         }
     }
-
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::Ok => "ok",
-            Self::Notice => "notice",
-            Self::Warning => "warning",
-            Self::Critical => "critical",
-        }
-    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,6 +98,9 @@ pub(crate) struct StatusProblem {
     /// Whether each of the fixes is one command for all affected partitions.
     #[serde(default)]
     pub(crate) fixes_apply_to_all: bool,
+    /// The further commands that each concern one of several partitions, such as `skip`.
+    #[serde(default)]
+    pub(crate) partition_fixes: Vec<SuggestedCommand>,
     /// Whether it keeps a sink from working although the state of no partition shows it.
     pub(crate) is_obstacle: bool,
 }
@@ -173,7 +168,7 @@ pub(crate) struct SinkStatus {
     /// The fields without a column that first occurred in the last seven days, the oldest first.
     #[serde(default)]
     pub(crate) new_fields: Vec<RecentField>,
-    /// The partitions that need attention come first.
+    /// The most severe come first, and among those the ones that are furthest behind.
     pub(crate) partitions: Vec<PartitionStatus>,
 }
 
@@ -220,6 +215,17 @@ pub(crate) struct PartitionStatus {
 impl PartitionStatus {
     pub(crate) fn name(&self) -> String {
         format!("{}/{}", self.topic, self.partition)
+    }
+
+    pub(crate) fn is_paused_at_a_stop(&self) -> bool {
+        let stored = self.state_reason.as_deref().zip(self.stored_offset);
+        self.state == PartitionState::Paused
+            && stored.is_some_and(|(reason, offset)| PausedRowReason::parse(reason, offset).is_also_stopped())
+    }
+
+    /// Returns its level, or that of a stop which its pause hides.
+    pub(crate) fn worst_level(&self) -> Severity {
+        if self.is_paused_at_a_stop() { Severity::of(PartitionState::Stopped) } else { self.level }
     }
 }
 

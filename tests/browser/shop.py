@@ -99,8 +99,8 @@ class Shop:
         (self.folder / "oncesink.toml").write_text(config)
         self.command("migrate")
 
-    def command(self, *arguments: str) -> None:
-        subprocess.run([os.environ["ONCESINK_TEST_COMMAND"], *arguments], cwd=self.folder, check=True)
+    def command(self, *arguments: str) -> str:
+        return subprocess.check_output([os.environ["ONCESINK_TEST_COMMAND"], *arguments], cwd=self.folder, text=True)
 
     def start(self, *arguments: str) -> tuple[subprocess.Popen[bytes], str]:
         """Returns the process and the URL of its status page."""
@@ -127,10 +127,10 @@ class Shop:
         self.produced += count
         assert self.producer.flush(PATIENCE) == 0
 
-    def slow_down(self, name: str) -> None:
-        """Makes each batch for this table take half a second."""
+    def slow_down(self, name: str, seconds: float = 0.5) -> None:
+        """Makes each batch for this table take this long."""
         self.database.execute(
             "CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql "
-            "AS 'BEGIN PERFORM pg_sleep(0.5); RETURN NULL; END';"
+            f"AS 'BEGIN PERFORM pg_sleep({seconds}); RETURN NULL; END';"
             f"CREATE TRIGGER slow AFTER INSERT ON {name} EXECUTE FUNCTION slow()"
         )

@@ -128,17 +128,23 @@ class StatusPage(unittest.TestCase):
             "(document.querySelector('.fix[data-key*=\" skip \"] code'))"
         )
 
-        # The first card now belongs to another partition. With the same reason, the two would share a card.
-        shop.send("orders", 0, f'{{"id": 1, "amount": "{CONTENT}"}}')
-        self.shows("#problems", "skip orders shop.orders/0")
-        self.assertIn("skip orders shop.orders/3", self.browser.evaluate("getSelection().toString()"))
-        focused = "document.activeElement.previousElementSibling.textContent"
-        self.assertIn("skip orders shop.orders/3", self.browser.evaluate(focused))
+        # Partition 2 shares the card, because it stops for the same reason. Partition 0 gets its own.
+        for partition, value in ((2, CONTENT), (0, f'{{"id": 1, "amount": "{CONTENT}"}}')):
+            shop.send("orders", partition, value)
+            self.shows("#problems", f"skip orders shop.orders/{partition}")
+            self.assertIn("skip orders shop.orders/3", self.browser.evaluate("getSelection().toString()"))
+            focused = "document.activeElement.previousElementSibling.textContent"
+            self.assertIn("skip orders shop.orders/3", self.browser.evaluate(focused))
+        self.inspect("shared-card")
+
+        status = shop.command("status")
+        for partition in (0, 2, 3):
+            self.assertIn(f"skip orders shop.orders/{partition} --expect 0", status)
 
         # The other sink moves to the top.
         self.browser.evaluate("document.getElementById(arguments[0]).firstElementChild.focus()", f"partitions-webshop-{long_name}")
         shop.send(long_name, 0, CONTENT)
-        for partition in (0, 3):
+        for partition in (0, 2, 3):
             shop.command("skip", "orders", f"shop.orders/{partition}", "--expect", "0", "--reason", "a test")
         eventually(lambda: self.browser.text(".sink h3").split(), lambda names: names == [long_name, "orders"])
         self.assertIn(long_name, self.browser.evaluate("document.activeElement.parentElement.id"))
@@ -168,11 +174,46 @@ class StatusPage(unittest.TestCase):
         self.shows("h1", "shop.orders/1 is paused, and also stopped")
         self.shows("#problems", "2 partitions are paused")
         self.shows(".problem.critical", "a test; it had already stopped at offset 0")
+        self.assertEqual(self.browser.text("tbody .state").splitlines(), ["paused, stopped", "paused", "paused"])
         self.inspect("paused-and-stopped")
 
         shop.command(*self.browser.text(".problem.critical code").split()[1:])
         self.shows("#problems", "skip orders shop.orders/1")
         self.shows("h1", "1 partition is stopped")
+
+    def test_a_lagging_partition_is_found_on_a_phone_and_gets_no_all_clear(self) -> None:
+        shop = Shop(self.cleanup, {"orders": 200})
+        _, url = shop.start("run")
+        self.browser.open(url)
+        self.shows("h1", "Everything is flowing")
+
+        shop.slow_down("orders", seconds=25)
+        shop.send("orders", 137, *['{"id": 1}'] * 400)
+        self.shows("h1", "Records are waiting")
+        self.assertNotIn("Up to date", self.browser.text("main"))
+
+        shop.send("orders", 137, *['{"id": 1}'] * 4000)
+        self.browser.emulate(*LAYOUTS["phone"])
+        self.shows(".furthest", "shop.orders/137")
+        self.browser.press("/behind")
+        self.shows("#filter-result", "1 partition matches. 199 are hidden.")
+        self.assertEqual(self.browser.evaluate("document.querySelector('tbody th').textContent"), "shop.orders/137")
+        self.inspect("behind")
+
+    def test_a_background_tab_does_not_call_a_healthy_sink_stale(self) -> None:
+        shop = Shop(self.cleanup, {"orders": 1})
+        _, url = shop.start("run")
+        self.browser.open(url)
+        self.shows("h1", "Everything is flowing")
+
+        hide = "void Object.defineProperty(document, 'hidden', { value: arguments[0], configurable: true })"
+        self.browser.evaluate(hide, True)
+        title = eventually(lambda: self.browser.evaluate("document.title"), lambda title: "flowing" not in title)
+        self.assertEqual(title, "oncesink")
+
+        self.browser.evaluate(hide, False)
+        self.browser.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
+        eventually(lambda: self.browser.evaluate("document.title"), lambda title: "flowing" in title)
 
     def test_a_reset_is_no_throughput_even_if_nobody_views_the_page(self) -> None:
         shop = Shop(self.cleanup, {"orders": 1})

@@ -102,7 +102,7 @@ fn advice(report: &StatusReport) -> Vec<String> {
         report.problems.iter().filter(|problem| problem.fixes_apply_to_all && !problem.fixes.is_empty())
     {
         let names = problem.partitions.iter().map(|name| (problem.sink.as_ref(), name.clone()));
-        shared_fixes.extend(names.map(|name| (name, &problem.fixes)));
+        shared_fixes.extend(names.map(|name| (name, problem)));
     }
 
     let mut groups = Vec::<AdviceGroup<'_>>::new();
@@ -112,7 +112,7 @@ fn advice(report: &StatusReport) -> Vec<String> {
             && report.without_process.contains(&line.sink)
             || report.pauses.iter().any(|pause| is_paused_by(line, pause));
         let mut commands = match shared_fixes.get(&(Some(&line.sink), line.place().to_string())) {
-            Some(fixes) => Vec::from_iter(*fixes),
+            Some(problem) => Vec::from_iter(problem.fixes.iter().chain(&problem.partition_fixes)),
             None => Vec::from_iter(line.advice.iter().chain(&line.alternatives)),
         };
         commands.sort_by_key(|command| command.cost.is_some());
@@ -177,7 +177,7 @@ fn dead_letters(lines: &[PartitionStatusLine]) -> Vec<String> {
 fn new_fields(line: &PartitionStatusLine) -> Vec<String> {
     let mut groups = BTreeMap::<_, Vec<String>>::new();
     for RecentField { new, .. } in &line.new_fields {
-        groups.entry((&new.table, new.outcome)).or_default().push(names::field(&new.field));
+        groups.entry((&new.table, new.outcome)).or_default().push(names::kept_field(&new.field));
     }
 
     let notes = groups.into_iter().map(|((table, outcome), fields)| {

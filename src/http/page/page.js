@@ -158,7 +158,8 @@ function showFreshness() {
 
   const time = new Date(receivedAt).toLocaleTimeString();
   setText(banner, `This data is stale. It was last updated at ${time}. ${isAlive ? (failure ?? "") : NO_ANSWER}`);
-  document.title = "Stale · oncesink";
+  // A background tab does not ask, so its old data says nothing about the process.
+  document.title = document.hidden ? "oncesink" : "Stale · oncesink";
   // The next update restores what the old data says.
   if (main.dataset.collected === "0") return;
   main.dataset.collected = "stale";

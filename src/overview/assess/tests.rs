@@ -211,6 +211,12 @@ fn partitions_that_stopped_for_one_reason_share_commands_that_leave_a_pause_alon
         let fixes = snapshot.problems[0].fixes.iter().map(|fix| fix.command.split_once(' ').unwrap().1);
         let expected = [format!("resume s {places}"), format!("resume s {places} --dead-letter")];
         assert_eq!(Vec::from_iter(fixes), expected);
+
+        let skips = &snapshot.problems[0].partition_fixes;
+        assert_eq!(skips.len(), 3);
+        for (partition, skip) in skips.iter().enumerate() {
+            assert!(skip.command.contains(&format!(" skip s t/{partition} --expect 10")), "{skip}");
+        }
     }
 }
 
@@ -227,4 +233,29 @@ fn a_pause_does_not_hide_a_stop_at_the_stored_offset() {
     let titles = Vec::from_iter(snapshot.problems.iter().map(|problem| problem.title.as_str()));
     assert_eq!(titles, ["t/1 is paused, and also stopped", "2 partitions are paused"]);
     assert_eq!((snapshot.level, snapshot.summary.as_str()), (Severity::Critical, titles[0]));
+}
+
+#[test]
+fn the_partition_that_is_furthest_behind_comes_first_and_is_named() {
+    let mut assessor = assessor();
+    let [.., snapshot] = [0, 10_000, 20_000].map(|at_ms| {
+        let mut seen = observation("s", 200, 10, at_ms);
+        for (partition, end) in [(5, 20), (137, 4378), (40, 2000)] {
+            let ends =
+                PartitionBounds { log_start: 0, high_watermark: end, last_stable: end, leader_epoch: None };
+            seen.cluster.as_mut().unwrap().ends.insert(place(partition), Ok(ends));
+        }
+        assessor.assess(seen)
+    });
+
+    let order = snapshot.sinks[0].partitions.iter().map(|partition| partition.partition);
+    assert_eq!(Vec::from_iter(order.take(4)), [137, 40, 5, 0]);
+    assert_eq!(snapshot.problems[0].partitions, ["t/137", "t/40"]);
+}
+
+#[test]
+fn a_sink_that_is_blocked_in_this_process_is_not_up_to_date() {
+    let mut seen = observation("s", 1, 15, 0);
+    seen.stalls.insert("s".to_owned(), vec![(Some(place(0)), "the table is locked".to_owned())]);
+    assert_eq!(assessor().assess(seen).flow.trend, LagTrend::Unknown);
 }

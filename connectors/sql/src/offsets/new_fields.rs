@@ -39,7 +39,7 @@ pub(super) async fn record<S: SqlStore>(store: &S, fields: &[TopicField]) -> Res
     store.finish(transaction).await?;
 
     for (topic, new) in &new {
-        let (field, outcome) = (names::field(&new.field), new.outcome.label());
+        let (field, outcome) = (names::kept_field(&new.field), new.outcome.label());
         tracing::info!("{topic}: the field {field} is new to table {}, and was {outcome}", new.table);
     }
     Ok(())

@@ -3,10 +3,12 @@
 /// The maximum number of names in a list in a message.
 pub const SHOWN: usize = 20;
 
+/// The number of characters of a name that are stored.
+const KEPT: usize = 100;
+
 /// Returns a name in a form that any database can store: control characters are escaped, and the name is cut
 /// after 100 characters.
 pub fn kept(name: &str) -> String {
-    const KEPT: usize = 100;
     escape_controls(name.chars().take(KEPT))
 }
 
@@ -22,6 +24,11 @@ pub fn field(name: &str) -> String {
         Some((end, _)) => format!("{:?}...", name.get(..end).unwrap_or_default()),
         None => format!("{name:?}"),
     }
+}
+
+/// Like [`field`], for a name that [`kept`] has returned, and may thus have cut.
+pub fn kept_field(name: &str) -> String {
+    if name.chars().count() == KEPT { format!("{name:?}...") } else { field(name) }
 }
 
 /// Joins names with commas, and truncates the list after [`SHOWN`] names.
@@ -48,5 +55,6 @@ mod tests {
     fn long_field_names_are_cut() {
         assert_eq!(field("a\nb"), r#""a\nb""#);
         assert_eq!(field(&"é".repeat(101)).chars().count(), 105);
+        assert_eq!(kept_field(&kept(&"é".repeat(101))), field(&"é".repeat(101)));
     }
 }

@@ -90,7 +90,7 @@ async fn each_outcome_is_counted_recorded_once_and_listed_for_a_week<P: TestData
 
     let page = eventually_within(TIMEOUT, async || http.get("/").await.1, |page| page.contains("&lt;i&gt;"));
     let page = page.await;
-    assert!(page.contains("<bdi>coupon</bdi>") && !page.contains("<i>'"), "{page}");
+    assert!(page.contains("<bdi>&quot;coupon&quot;</bdi>") && !page.contains("<i>'"), "{page}");
     let served: Value = serde_json::from_str(&http.get("/status").await.1).unwrap();
     assert_eq!(served["sinks"][0]["new_fields"][1]["field"], "berth");
     assert!(served["problems"] == json!([]) && served["events"] == json!([]), "{served}");
