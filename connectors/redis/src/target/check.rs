@@ -6,6 +6,7 @@ use oncesink_engine::entries::TargetCheck;
 use super::Redis;
 use super::client::InspectedConnection;
 use super::connection::{CallError, Connection};
+use super::integrity::FAILED_REWRITE;
 use super::risks::RiskFactors;
 use crate::config::{Command, OperationMapping};
 
@@ -89,6 +90,9 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
     if address.rewrites_aof == Some(true) && !is_available(&mut connection, &["BGREWRITEAOF"]).await? {
         let problem = "url has rewrite_aof=true, but the user may not run BGREWRITEAOF; grant +bgrewriteaof";
         check.problems.push(problem.to_owned());
+    }
+    if address.rewrites_aof == Some(true) && info.cannot_remove_fragment() {
+        check.problems.push(format!("url has rewrite_aof=true, but {FAILED_REWRITE}"));
     }
 
     check_permissions(target, &mut connection, check).await?;

@@ -97,13 +97,13 @@ impl Client {
             && self.rewrites_aof(&mut open).await.map_err(CallError::NotApplied)?
         {
             match rewrite_once(&mut open.connection, &mut open.info).await {
-                // A hosted server can reject a command that its ACL allows.
+                // The rewrite can fail, and a hosted server can reject a command that its ACL allows.
                 Err(failure)
                     if failure.refused && self.address().is_ok_and(|url| url.rewrites_aof.is_none()) =>
                 {
                     tracing::warn!(
-                        "cannot rewrite the append-only file: {failure}. If a crash cuts off that file, the \
-                         sink can stop after a later restart. Set aof-load-truncated to no"
+                        "writing without a rewrite of the append-only file: {failure}. If a crash cuts off \
+                         that file, the sink can stop after a later restart. Set aof-load-truncated to no"
                     );
                     open.rewrites_aof = Some(false);
                 }
@@ -114,13 +114,14 @@ impl Client {
     }
 
     /// Returns whether the append-only file is rewritten before the first write. By default, it is for a sink
-    /// with totals, if the server may keep a fragment of a batch and the user may have the file rewritten.
+    /// with totals, if the server may keep a fragment of a batch and the file can be rewritten.
     pub(super) async fn rewrites_aof(&self, open: &mut InspectedConnection) -> Result<bool, Failure> {
         if let Some(choice) = open.rewrites_aof {
             return Ok(choice);
         }
 
         let rewrites = self.totals.exist
+            && !open.info.cannot_remove_fragment()
             && is_available(&mut open.connection, &["BGREWRITEAOF"]).await?
             && setting(&mut open.connection, "aof-load-truncated").await?.as_deref() != Some("no");
         Ok(*open.rewrites_aof.insert(rewrites))

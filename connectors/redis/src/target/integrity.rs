@@ -35,6 +35,10 @@ redis.call('ZADD', KEYS[1], 0, ARGV[1])";
 const REWRITE_WAIT: Duration = Duration::from_secs(3);
 const REWRITE_POLL: Duration = Duration::from_millis(20);
 
+/// What an operator is told while [`ServerInfo::cannot_remove_fragment`] holds.
+pub(super) const FAILED_REWRITE: &str = "the last rewrite of Redis's append-only file has failed. Remove the cause, \
+                                         which the server's log names, and run BGREWRITEAOF";
+
 /// A reason to believe that the data does not match the offsets.
 #[derive(Clone, Copy)]
 pub(super) enum Damage {
@@ -118,25 +122,35 @@ fn acknowledgement(info: &ServerInfo) -> String {
 
 /// Makes sure that the server has rewritten its append-only file since it started, which removes any fragment
 /// of a batch. `info` is kept up to date.
+///
+/// A failed rewrite is never requested again. A request bypasses the server's back-off, and each one forks a
+/// server that is already short of memory or disk space.
 pub(super) async fn rewrite_once(connection: &mut Connection, info: &mut ServerInfo) -> Result<(), Failure> {
     let (began, mut is_requested) = (Instant::now(), false);
     while info.may_have_fragment() {
+        if info.cannot_remove_fragment() {
+            return Err(refused(FAILED_REWRITE));
+        }
         if began.elapsed() > REWRITE_WAIT {
             let message = "waiting until Redis has rewritten its append-only file, which may have a \
                            fragment of a batch. If this does not end, see the server's log";
             return Err(Failure::new(Class::Transient, message));
         }
         sleep_and_refresh(connection, info).await?;
-        if info.may_have_fragment() && !info.is_rewriting() && !std::mem::replace(&mut is_requested, true) {
+        if needs_request(info) && !std::mem::replace(&mut is_requested, true) {
             let requested = connection.call::<()>(&redis::cmd("BGREWRITEAOF")).await;
             sleep_and_refresh(connection, info).await?;
             // The request also fails if another client was faster.
-            if info.may_have_fragment() && !info.is_rewriting() {
+            if needs_request(info) {
                 requested?;
             }
         }
     }
     Ok(())
+}
+
+fn needs_request(info: &ServerInfo) -> bool {
+    info.may_have_fragment() && !info.is_rewriting() && !info.cannot_remove_fragment()
 }
 
 async fn sleep_and_refresh(connection: &mut Connection, info: &mut ServerInfo) -> Result<(), Failure> {

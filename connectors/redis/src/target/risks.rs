@@ -3,6 +3,7 @@
 use oncesink_engine::entries::TargetCheck;
 use oncesink_engine::internal::manual::KEYS_WITH_AN_EXPIRY;
 
+use super::integrity::FAILED_REWRITE;
 use super::server::ServerInfo;
 
 /// What decides the risks of a sink. A setting of the server is `None` if the user may not read it.
@@ -75,10 +76,15 @@ impl RiskFactors<'_> {
             Some(_) => "aof-load-truncated is yes",
             None => "aof-load-truncated may be yes (grant +config|get to have it checked)",
         };
+        let advice: &str = if self.info.cannot_remove_fragment() {
+            &format!("A rewrite prevents that, but {FAILED_REWRITE}")
+        } else {
+            "Set it to no and run BGREWRITEAOF once, or grant +bgrewriteaof and add rewrite_aof=true to url"
+        };
+
         Some(format!(
             "{finding}: if a crash cuts off the append-only file within a batch, a later restart can apply a \
-             part of that batch twice, and the sink then stops. Set it to no and run BGREWRITEAOF once, or \
-             grant +bgrewriteaof and add rewrite_aof=true to url"
+             part of that batch twice, and the sink then stops. {advice}"
         ))
     }
 

@@ -104,11 +104,20 @@ impl ServerInfo {
         self.number("aof_rewrite_in_progress") + self.number("aof_rewrite_scheduled") > 0
     }
 
+    fn has_rewrite_failed(&self) -> bool {
+        self.get("aof_last_bgrewrite_status") == Some("err")
+    }
+
+    /// Returns whether the server needs a rewrite of its append-only file, and its last attempt has failed.
+    pub(super) fn cannot_remove_fragment(&self) -> bool {
+        self.may_have_fragment() && self.has_rewrite_failed()
+    }
+
     /// Returns whether the server still uses the append-only file from which it started.
     pub(super) fn may_have_fragment(&self) -> bool {
         // The server counts a rewrite when it begins.
-        let has_failed = self.get("aof_last_bgrewrite_status") == Some("err");
-        let failed = self.number("aof_rewrites_consecutive_failures").max(u64::from(has_failed));
+        let failed =
+            self.number("aof_rewrites_consecutive_failures").max(u64::from(self.has_rewrite_failed()));
         self.has_append_only_file()
             && self.number("aof_rewrites") <= failed + self.number("aof_rewrite_in_progress")
     }

@@ -1,8 +1,11 @@
 //! Restarts from an append-only file that is torn, or that the server loads only in part.
 
 use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
 
 use oncesink::entries::{CommitOutcome, EntryTarget};
+use oncesink_test_support::eventually;
 use oncesink_test_support::redis::RedisServer;
 
 use crate::fixture::{Fixture, batch, update};
@@ -10,6 +13,7 @@ use crate::fixture::{Fixture, batch, update};
 /// The smallest set of permissions with which a sink must keep working.
 const MINIMAL_ACL: &str = "~oncesink:* ~views:* +info +select +eval +evalsha +scan +type +exists +hmget +hset \
                            +hdel +zadd +zrem +zrange +get +incrby";
+const DEADLINE: Duration = Duration::from_secs(120);
 const VIEWS: &str = "[{ command = 'incrby', key = 'views:${value.k}' }]";
 const RECORDS: [&str; 2] = [r#"{"k":"a"}"#, r#"{"k":"b"}"#];
 
@@ -99,6 +103,65 @@ async fn the_file_is_not_rewritten_if_that_is_needless_forbidden_or_turned_off()
 
         commit(&fixture, None, "1").await;
         assert!(fixture.read("INFO persistence").contains("aof_rewrites:0"), "{rules}{parameters}");
+    }
+}
+
+/// Makes each rewrite fail at its end, and returns the folder that is in the way of the new file.
+fn obstruct_rewrites(fixture: &Fixture) -> PathBuf {
+    let folder = fixture.server.append_only_file().with_file_name("appendonly.aof.2.base.rdb");
+    fs::create_dir(&folder).unwrap();
+    folder
+}
+
+async fn wait_for_persistence(fixture: &Fixture, field: &str) {
+    eventually(DEADLINE, || async { fixture.read("INFO persistence").contains(field).then_some(()) }).await;
+}
+
+#[tokio::test]
+async fn a_failed_rewrite_is_not_requested_again_and_stalls_nothing() {
+    let fixture = fixture("+config|get +bgrewriteaof", "", "on nopass ~* &* +@all");
+    let obstacle = obstruct_rewrites(&fixture);
+    fixture.run("BGREWRITEAOF");
+    wait_for_persistence(&fixture, "aof_last_bgrewrite_status:err").await;
+
+    commit(&fixture, None, "1").await;
+    assert!(fixture.read("INFO persistence").contains("aof_rewrites:1\r"));
+    let check = fixture.target.check().await.unwrap();
+    assert!(check.problems.is_empty() && check.warnings[0].contains("has failed"), "{check:?}");
+
+    fs::remove_dir(obstacle).unwrap();
+    fixture.run("BGREWRITEAOF");
+    wait_for_persistence(&fixture, "aof_last_bgrewrite_status:ok").await;
+    assert!(!fixture.target.check().await.unwrap().warnings.concat().contains("aof-load-truncated"));
+}
+
+#[tokio::test]
+async fn a_sink_whose_own_rewrite_fails_writes_unless_the_url_requires_the_rewrite() {
+    for is_required in [false, true] {
+        let parameters = if is_required { "?rewrite_aof=true" } else { "" };
+        let fixture = fixture("+config|get +bgrewriteaof", parameters, "on nopass ~* &* +@all");
+        let obstacle = obstruct_rewrites(&fixture);
+
+        // On a busy machine, a write can give up waiting before the rewrite has ended.
+        let outcome = eventually(DEADLINE, || async {
+            match fixture.commit(&batch(&RECORDS), &update(None, Some("1"))).await {
+                CommitOutcome::Rejected(failure) if !failure.refused => None,
+                outcome => Some(outcome),
+            }
+        })
+        .await;
+        assert_eq!(matches!(outcome, CommitOutcome::Committed), !is_required, "{outcome:?}");
+
+        if is_required {
+            assert!(fixture.rejection(&RECORDS).await.message.contains("has failed"));
+            assert!(fixture.target.check().await.unwrap().problems[0].contains("run BGREWRITEAOF"));
+        }
+        assert!(fixture.read("INFO persistence").contains("aof_rewrites:1\r"));
+
+        fs::remove_dir(obstacle).unwrap();
+        fixture.run("BGREWRITEAOF");
+        wait_for_persistence(&fixture, "aof_last_bgrewrite_status:ok").await;
+        fixture.write(&RECORDS).await;
     }
 }
 
