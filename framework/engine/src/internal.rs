@@ -50,8 +50,8 @@ pub mod config {
 
 pub mod entries {
     pub use crate::model::store::controls::EventIdCapacity;
-    pub use crate::services::entries::GroupEntries;
     pub use crate::services::entries::survey::EntrySurvey;
+    pub use crate::services::entries::{GroupEntries, partition_keys};
 }
 
 pub mod http {

@@ -56,7 +56,7 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
     check.user = Some(address.login.user.clone().unwrap_or_else(|| "default".to_owned()));
     check.encryption = Some(if address.tls.is_some() { "TLS" } else { "not encrypted" }.to_owned());
 
-    check.problems = target.client.problems(&open.info);
+    check.problems = open.info.problems();
     if !check.problems.is_empty() {
         return Ok(());
     }
@@ -76,7 +76,7 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
         load_truncated: setting(&mut connection, "aof-load-truncated").await?,
         default_user_may_write,
         rewrites_aof,
-        expiring: target.client.totals.expiring.clone(),
+        expiring: target.client.totals.evictions.as_ref().map(|evictions| evictions.operations.clone()),
     };
     risks.explain(check);
 
@@ -97,7 +97,7 @@ async fn inspect(target: &Redis, check: &mut TargetCheck) -> Result<(), Failure>
 
     check_permissions(target, &mut connection, check).await?;
     if check.problems.is_empty() {
-        target.client.damage.require_intact(&mut connection, &info).await?;
+        target.client.require_intact(&mut connection, &info).await?;
     }
     Ok(())
 }

@@ -14,8 +14,8 @@ use tokio::time::timeout;
 use super::address::{Address, Endpoint};
 use super::check::{is_available, setting};
 use super::connection::{CallError, Connection, refused};
+use super::evictions::EvictionGuard;
 use super::integrity::{DamageGuard, rewrite_once};
-use super::risks::eviction_problem;
 use super::sentinel::Sentinels;
 use super::server::ServerInfo;
 
@@ -37,8 +37,8 @@ pub(super) struct InspectedConnection {
 /// The increments and streams of a sink, which a repeated or a lost command leaves wrong for good.
 pub(super) struct Totals {
     pub(super) exist: bool,
-    /// The names of the operations that accumulate in keys with an expiry.
-    pub(super) expiring: Option<String>,
+    /// This is present if some of them are in keys with an expiry.
+    pub(super) evictions: Option<EvictionGuard>,
 }
 
 /// The connections to one server, or to the primary that the sentinels name.
@@ -81,7 +81,7 @@ impl Client {
     /// Opens a connection to a suitable server, whose data may be damaged.
     pub(super) async fn connect_suitable(&self) -> Result<InspectedConnection, Failure> {
         let open = self.connect().await?;
-        self.inspect(&open.info)?;
+        require_suitable(&open.info)?;
         Ok(open)
     }
 
@@ -91,7 +91,11 @@ impl Client {
     }
 
     /// Runs a command that may write.
-    pub(super) async fn write<T: FromRedisValue>(&self, command: &Cmd) -> Result<T, CallError> {
+    pub(super) async fn write<T: FromRedisValue>(
+        &self,
+        command: &Cmd,
+        may_create_offsets: bool,
+    ) -> Result<T, CallError> {
         let mut open = self.take_connection().await.map_err(CallError::NotApplied)?;
         if open.info.may_have_fragment()
             && self.rewrites_aof(&mut open).await.map_err(CallError::NotApplied)?
@@ -109,6 +113,14 @@ impl Client {
                 }
                 result => result.map_err(CallError::NotApplied)?,
             }
+        }
+
+        if may_create_offsets && let Some(evictions) = &self.totals.evictions {
+            let prepared = tokio::select! {
+                prepared = evictions.prepare(&mut open.connection) => prepared,
+                failure = self.failover_from(&open.server) => Err(failure),
+            };
+            prepared.inspect_err(|_| self.idle().clear()).map_err(CallError::NotApplied)?;
         }
         self.call_on(open, command).await
     }
@@ -160,7 +172,7 @@ impl Client {
             self.idle().clear();
         }
         let mut open = self.connect_suitable().await?;
-        self.damage.require_intact(&mut open.connection, &open.info).await?;
+        self.require_intact(&mut open.connection, &open.info).await?;
         Ok(open)
     }
 
@@ -171,31 +183,39 @@ impl Client {
         if open.inspected_at.elapsed() < INSPECT_EVERY {
             return true;
         }
-        let Ok(Ok(info)) = timeout(CONNECT_TIMEOUT, ServerInfo::read(&mut open.connection)).await else {
-            return false;
+
+        let inspecting = async {
+            (open.info, open.inspected_at) = (ServerInfo::read(&mut open.connection).await?, Instant::now());
+            require_suitable(&open.info)?;
+            self.require_no_evictions(&mut open.connection).await
         };
-        (open.info, open.inspected_at) = (info, Instant::now());
-        self.inspect(&open.info).is_ok()
+        matches!(timeout(CONNECT_TIMEOUT, inspecting).await, Ok(Ok(())))
     }
 
-    /// Returns the reasons why this sink must not use the server, each with its fix.
-    pub(super) fn problems(&self, info: &ServerInfo) -> Vec<String> {
-        let mut problems = info.problems();
-        problems.extend(
-            self.totals.expiring.as_deref().and_then(|operations| eviction_problem(info, operations)),
-        );
-        problems
+    /// Fails if the sink's data may not match its offsets.
+    pub(super) async fn require_intact(
+        &self,
+        connection: &mut Connection,
+        info: &ServerInfo,
+    ) -> Result<(), Failure> {
+        self.damage.require_intact(connection, info).await?;
+        self.require_no_evictions(connection).await
     }
 
-    fn inspect(&self, info: &ServerInfo) -> Result<(), Failure> {
-        match self.problems(info).as_slice() {
-            [] => info.require_ready(),
-            problems => Err(refused(problems.join("; "))),
-        }
+    async fn require_no_evictions(&self, connection: &mut Connection) -> Result<(), Failure> {
+        let Some(evictions) = &self.totals.evictions else { return Ok(()) };
+        evictions.require_none(connection).await
     }
 
     fn idle(&self) -> MutexGuard<'_, Vec<InspectedConnection>> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn require_suitable(info: &ServerInfo) -> Result<(), Failure> {
+    match info.problems().as_slice() {
+        [] => info.require_ready(),
+        problems => Err(refused(problems.join("; "))),
     }
 }
 

@@ -24,7 +24,7 @@ local members, counts = redis.call('ZRANGE', KEYS[1], 0, -1, 'WITHSCORES'), { be
 for at = 1, #members, 2 do
   if counts[members[at]] then
     counts[members[at]] = tonumber(members[at + 1])
-  else
+  elseif string.find(members[at], '^accepted ') then
     redis.call('ZREM', KEYS[1], members[at])
   end
 end

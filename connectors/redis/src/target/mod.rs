@@ -7,6 +7,7 @@ mod address;
 mod check;
 mod client;
 mod connection;
+mod evictions;
 mod integrity;
 mod risks;
 mod script;
@@ -27,6 +28,7 @@ use oncesink_engine::internal::manual::EXPIRY_FROM_THE_RECORD;
 use self::address::Address;
 use self::client::{Client, Totals};
 use self::connection::{CallError, refused};
+use self::evictions::EvictionGuard;
 use self::integrity::{Damage, DamageGuard};
 use self::script::{ScriptCall, ScriptMode};
 use self::search::KeySearch;
@@ -55,7 +57,8 @@ const EVENT_ID_BYTES: u64 = 340;
 struct OwnKeys {
     entries: String,
     index: String,
-    /// Counts the scripts that have begun and finished. It is a sorted set, because every sink may run ZADD.
+    /// Counts the scripts that have begun and finished, and the server's evictions. It is a sorted set, because
+    /// every sink may run ZADD.
     scripts: String,
 }
 
@@ -118,7 +121,9 @@ impl Redis {
     ) -> Result<CommitOutcome, Failure> {
         loop {
             let call = ScriptCall::new(operations, mode);
-            let reply: Vec<String> = match self.client.write(&call.command(&self.own, update, mode)).await {
+            let command = call.command(&self.own, update, mode);
+            let reply: Vec<String> = match self.client.write(&command, mode == ScriptMode::EntriesOnly).await
+            {
                 Ok(reply) => reply,
                 Err(CallError::NotApplied(failure)) => return Ok(CommitOutcome::Rejected(failure)),
                 Err(CallError::Unanswered(failure)) => return Err(failure),
@@ -209,7 +214,7 @@ impl EntryTarget for Redis {
         let damage = DamageGuard { key: own.scripts.clone(), sink: sink.name.clone() };
         let totals = Totals {
             exist: mappings.iter().any(|mapping| mapping.command.accumulates()),
-            expiring: expiring_operations(&mappings),
+            evictions: expiring_operations(&mappings).map(|names| EvictionGuard::new(sink, &own, names)),
         };
         Ok(Self {
             client: Arc::new(Client::new(target.url.clone(), target.password.clone(), damage, totals)),
@@ -258,7 +263,14 @@ impl EntryTarget for Redis {
     async fn accept_damage(&self) -> Result<Option<String>, Failure> {
         let mut open = self.client.connect_suitable().await?;
         let damage = self.client.damage.accept(&mut open.connection, &open.info).await?;
-        Ok(damage.map(|damage| damage.summary().to_owned()))
+        let mut accepted = Vec::from_iter(damage.map(Damage::summary));
+
+        if let Some(guard) = &self.client.totals.evictions
+            && guard.accept(&mut open.connection).await?
+        {
+            accepted.push(evictions::SUMMARY);
+        }
+        Ok((!accepted.is_empty()).then(|| accepted.join(", and that ")))
     }
 
     async fn event_id_capacity(&self) -> Result<Option<EventIdCapacity>, Failure> {

@@ -1,7 +1,6 @@
 //! Explains how a server can lose data in a crash, or when its memory is full.
 
 use oncesink_engine::entries::TargetCheck;
-use oncesink_engine::internal::manual::KEYS_WITH_AN_EXPIRY;
 
 use super::integrity::FAILED_REWRITE;
 use super::server::ServerInfo;
@@ -120,16 +119,4 @@ impl RiskFactors<'_> {
             ));
         }
     }
-}
-
-/// Returns why a sink must stop if the server may have evicted keys in which its `operations` accumulate.
-pub(super) fn eviction_problem(info: &ServerInfo, operations: &str) -> Option<String> {
-    let (policy, evicted) = (info.volatile_policy()?, info.number("evicted_keys"));
-    (evicted > 0).then(|| {
-        format!(
-            "Redis has evicted {evicted} of its keys under maxmemory-policy {policy}, so the keys of \
-             {operations} may be incomplete. To rebuild them, see {KEYS_WITH_AN_EXPIRY}. To continue with \
-             them as they are, run CONFIG SET maxmemory-policy noeviction"
-        )
-    })
 }

@@ -3,11 +3,27 @@
 use super::{RedisPipeline, wait_for_log};
 use crate::harness::TIMEOUT;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn counters_stop_once_the_server_has_evicted_a_key() {
-    let mut pipeline =
-        RedisPipeline::with_settings("redis_evicted", "", &[("maxmemory-policy", "volatile-lru")]).await;
+const ACCEPT: &str = "resume views --accept-damage --reason evicted";
+const SCRIPTS: &str = "oncesink:kafka_offsets:scripts";
+
+/// Creates a sink whose counters have an expiry, on a server that evicts such keys.
+async fn expiring_pipeline(stem: &str) -> RedisPipeline {
+    let mut pipeline = RedisPipeline::with_settings(stem, "", &[("maxmemory-policy", "volatile-lru")]).await;
     pipeline.operation = "key = 'views:${value.page}'\nexpire = '30 days'";
+    pipeline
+}
+
+/// Makes the server evict every key that has an expiry, including one of another application.
+fn evict(pipeline: &RedisPipeline) {
+    pipeline.redis.execute(&["SET", "session", "1", "EX", "100000"]);
+    pipeline.redis.execute(&["CONFIG", "SET", "maxmemory", "1"]);
+    assert_eq!(pipeline.redis.query::<i64>(&["EXISTS", "session", "views:home"]), 0);
+    pipeline.redis.execute(&["CONFIG", "SET", "maxmemory", "0"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_eviction_stops_counters_beyond_a_restart_until_they_are_rebuilt() {
+    let mut pipeline = expiring_pipeline("redis_evicted").await;
     pipeline.produce("home", 0..10).await;
     let process = pipeline.command("run").start();
     wait_for_log(&process, "a full server evicts the keys of incrby views:").await;
@@ -16,14 +32,14 @@ async fn counters_stop_once_the_server_has_evicted_a_key() {
     pipeline.redis.execute(&["CONFIG", "SET", "maxmemory", "1"]);
     wait_for_log(&process, "Redis has evicted 1 of its keys").await;
 
-    // Neither free memory nor a new process ends the stop.
-    pipeline.redis.execute(&["CONFIG", "SET", "maxmemory", "0"]);
-    pipeline.produce("home", 0..1).await;
+    // The stop was stored on the full server. Free memory, new processes and another policy do not end it.
     process.terminate();
     process.wait_exit(TIMEOUT).await;
-    for command in ["check", "run --until-end"] {
-        pipeline.expect(command, false, &["maxmemory-policy noeviction"]).await;
-    }
+    pipeline.redis.restart();
+    pipeline.produce("home", 0..1).await;
+    pipeline.expect("run --until-end", false, &["resume views --accept-damage"]).await;
+    pipeline.redis.execute(&["CONFIG", "SET", "maxmemory-policy", "noeviction"]);
+    pipeline.expect("check", false, &["Redis has evicted 1 of its keys"]).await;
     assert_eq!(pipeline.views("home"), 0);
 
     // Counters without an expiry cannot have been evicted.
@@ -31,12 +47,92 @@ async fn counters_stop_once_the_server_has_evicted_a_key() {
     pipeline.expect("check", true, &[]).await;
     pipeline.operation = expiring;
 
-    pipeline.redis.execute(&["CONFIG", "SET", "maxmemory-policy", "noeviction"]);
+    pipeline.expect(ACCEPT, true, &["accepted that Redis has evicted keys"]).await;
     pipeline
         .expect(&format!("reset views {} --to earliest --reason evicted", pipeline.topic), true, &[])
         .await;
     pipeline.expect("run --until-end", true, &[]).await;
     assert_eq!(pipeline.views("home"), 11);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_evictions_after_the_first_start_of_a_sink_stop_it() {
+    let pipeline = expiring_pipeline("redis_shared_cache").await;
+    evict(&pipeline);
+    pipeline.produce("home", 0..10).await;
+    pipeline.expect("check", true, &[]).await;
+    assert_eq!(pipeline.redis.query::<i64>(&["DBSIZE"]), 0);
+    let process = pipeline.command("run").start();
+    pipeline.wait_for_views("home", 10).await;
+
+    // An emptied server makes the sink a new one again.
+    pipeline.redis.execute(&["FLUSHDB"]);
+    pipeline.wait_for_views("home", 10).await;
+    pipeline.expect(ACCEPT, false, &["reports no damage"]).await;
+
+    evict(&pipeline);
+    let stop = wait_for_log(&process, "Redis has evicted").await;
+    assert!(stop.contains("resume views --accept-damage"), "{stop}");
+    pipeline.expect(ACCEPT, true, &[]).await;
+    pipeline.produce("home", 0..2).await;
+    pipeline.wait_for_views("home", 2).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restart_or_a_lower_count_sets_a_new_baseline() {
+    let pipeline = expiring_pipeline("redis_baseline").await;
+    (0..3).for_each(|_| evict(&pipeline));
+    pipeline.expect("run --until-end", true, &[]).await;
+
+    pipeline.redis.execute(&["CONFIG", "RESETSTAT"]);
+    pipeline.expect("check", true, &[]).await;
+    evict(&pipeline);
+    pipeline.expect("check", false, &["Redis has evicted 1 of its keys"]).await;
+    pipeline.expect(ACCEPT, true, &[]).await;
+
+    pipeline.redis.restart();
+    (0..2).for_each(|_| evict(&pipeline));
+    pipeline.expect("run --until-end", true, &["it already counts 2 evicted keys"]).await;
+
+    // A start that is refused stores the stop too.
+    evict(&pipeline);
+    pipeline.expect("run --until-end", false, &["Redis has evicted 1 of its keys"]).await;
+    pipeline.redis.restart();
+    pipeline.expect("run --until-end", false, &["Redis has evicted 1 of its keys"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn offsets_without_a_baseline_count_from_zero_if_the_policy_evicts() {
+    let pipeline = expiring_pipeline("redis_no_baseline").await;
+    evict(&pipeline);
+    pipeline.expect("run --until-end", true, &[]).await;
+
+    for (policy, succeeds) in [("noeviction", true), ("volatile-lru", false)] {
+        pipeline.redis.execute(&["DEL", SCRIPTS]);
+        pipeline.redis.execute(&["CONFIG", "SET", "maxmemory-policy", policy]);
+        pipeline.expect("run --until-end", succeeds, &[]).await;
+    }
+    pipeline.expect(ACCEPT, true, &[]).await;
+    pipeline.expect("run --until-end", true, &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sinks_that_share_their_offset_keys_have_separate_stops() {
+    let mut pipeline = expiring_pipeline("redis_two_stops").await;
+    pipeline.expect("run --until-end", true, &[]).await;
+    evict(&pipeline);
+    pipeline.expect("check", false, &["Redis has evicted"]).await;
+
+    let stopped = std::mem::replace(&mut pipeline.group, format!("{}-new", pipeline.topic));
+    pipeline.expect("run --until-end", true, &[]).await;
+    evict(&pipeline);
+    pipeline.redis.execute(&["ZINCRBY", SCRIPTS, "1", "begun"]);
+    pipeline.expect(ACCEPT, true, &["in part or twice, and that Redis has evicted keys"]).await;
+
+    pipeline.redis.restart();
+    pipeline.expect("check", true, &[]).await;
+    pipeline.group = stopped;
+    pipeline.expect("check", false, &["Redis has evicted"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

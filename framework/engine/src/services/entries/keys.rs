@@ -113,6 +113,11 @@ impl GroupKeys {
     }
 }
 
+/// Returns the range of the keys that hold the offsets of a consumer group.
+pub fn partition_keys(group: &str) -> Range<String> {
+    GroupKeys::new(group).all(PARTITION)
+}
+
 /// Returns the range of the keys that begin with `prefix` and a slash. `0` is the character after the slash.
 pub(super) fn below(prefix: &str) -> Range<String> {
     format!("{prefix}/")..format!("{prefix}0")

@@ -23,6 +23,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use serde::de::DeserializeOwned;
 
+pub use self::keys::partition_keys;
 pub use self::store::EntryStore;
 pub(crate) use self::survey::EntrySurvey;
 pub use self::target::{CommitOutcome, EntryTarget, EntryUpdate, TargetCheck};
