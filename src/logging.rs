@@ -31,8 +31,9 @@ const FILTER_VARIABLES: [&str; 2] = ["ONCESINK_LOG", "RUST_LOG"];
 
 /// Filter directives that limit other crates to warnings. A later directive for the same target overrides
 /// them. Postgres notices are turned off, because a procedure or a trigger can quote a record in one. They
-/// remain available in the server's log.
-const DEPENDENCY_FILTER: &str = "librdkafka=warn,rdkafka=warn,sqlx=warn,sqlx::postgres::notice=off,hyper=warn,hyper_util=warn,axum=warn,ureq=warn,ureq_proto=warn";
+/// remain available in the server's log. The driver's warning about a malformed line of `.pgpass` is off too,
+/// because it quotes the password.
+const DEPENDENCY_FILTER: &str = "librdkafka=warn,rdkafka=warn,sqlx=warn,sqlx::postgres::notice=off,sqlx_postgres::options::pgpass[{line}]=off,hyper=warn,hyper_util=warn,axum=warn,ureq=warn,ureq_proto=warn";
 
 /// Fields that repeat a part of the message, so that programs need not parse it. The text log omits them.
 const JSON_ONLY_FIELDS: [&str; 3] = ["topic", "partition", "offset"];

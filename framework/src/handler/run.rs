@@ -29,6 +29,9 @@ impl<D: HandlerDatabase, S: Send + Sync + 'static> Consumer<D, S> {
     /// Fails like [`run_until`](Self::run_until).
     pub async fn run(&self) -> Result<(), ConsumerError> {
         let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info,sqlx=error"));
+        // The driver's warning about a malformed line of `.pgpass` quotes the password.
+        let hidden = "sqlx_postgres::options::pgpass[{line}]=off".parse();
+        let filter = hidden.into_iter().fold(filter, EnvFilter::add_directive);
         let log = tracing_subscriber::fmt().with_env_filter(filter).with_target(false);
         // This fails only if the program has its own subscriber.
         let _ = log.with_ansi(std::io::stderr().is_terminal()).with_writer(std::io::stderr).try_init();

@@ -23,6 +23,11 @@ const POOLER_REFUSALS: [(&str, &str); 5] = [
 
 const CHECK_LOGIN: &str = "Check the user and the password in the target's url, or the option password";
 
+/// This replaces the driver's message, which can quote a character of the password.
+const UNSUPPORTED_PASSWORD: &str = "the database driver cannot log in with this password, because it has a \
+    character or a mix of writing directions that SASLprep (RFC 4013) forbids. Use a role whose password has only \
+    printable ASCII characters. If you change this role's password instead, its other clients need the new one";
+
 pub(super) const CHECK_ADDRESS: &str = "Check host and port in the target's url";
 
 /// Converts a connection error to a failure that includes the fix. A TLS problem or an unusable file is
@@ -31,6 +36,11 @@ pub(super) async fn connect_failure(error: ConnectError, options: &PgConnectOpti
     let ConnectError { error, refusal, .. } = error;
     if let Some(refusal) = refusal {
         return Failure::fatal(refusal);
+    }
+
+    if matches!(&error, sqlx::Error::Configuration(cause) if cause.to_string().contains("saslprep password"))
+    {
+        return Failure::fatal(UNSUPPORTED_PASSWORD);
     }
 
     let unreachable = matches!(&error, sqlx::Error::Io(_));

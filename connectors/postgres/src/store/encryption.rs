@@ -15,6 +15,7 @@ use sqlx::{ConnectOptions, PgConnection};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::url;
+use super::url_parameters::SYSTEM_AUTHORITIES;
 
 /// The names of the URL's TLS parameters, for messages.
 const KEYS: TlsOptionNames =
@@ -23,8 +24,13 @@ const KEYS: TlsOptionNames =
 /// The SSLRequest message, with which a client asks a Postgres server whether it supports TLS.
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 
-/// Makes every mode that may use TLS verify the server if there is a CA file.
+/// Makes every mode that may use TLS verify the server if there is a CA file. With the system's authorities,
+/// which issue certificates to anybody, the host name is verified too.
 pub(super) fn with_implied_mode(options: PgConnectOptions) -> PgConnectOptions {
+    if may_use_tls(&options) && names_system_authorities(&options) {
+        return options.ssl_mode(PgSslMode::VerifyFull);
+    }
+
     let is_unverified =
         matches!(options.get_ssl_mode(), PgSslMode::Allow | PgSslMode::Prefer | PgSslMode::Require);
     if is_unverified && needs_ca_file(&options) { options.ssl_mode(PgSslMode::VerifyCa) } else { options }
@@ -32,7 +38,15 @@ pub(super) fn with_implied_mode(options: PgConnectOptions) -> PgConnectOptions {
 
 /// Returns whether the server must be verified against a CA file.
 fn needs_ca_file(options: &PgConnectOptions) -> bool {
-    !matches!(options.get_ssl_mode(), PgSslMode::Disable) && !is_local(options) && files(options).ca.is_some()
+    may_use_tls(options) && files(options).ca.is_some()
+}
+
+fn may_use_tls(options: &PgConnectOptions) -> bool {
+    !matches!(options.get_ssl_mode(), PgSslMode::Disable) && !is_local(options)
+}
+
+fn names_system_authorities(options: &PgConnectOptions) -> bool {
+    path(options, "sslrootcert").is_some_and(|path| path.as_os_str() == SYSTEM_AUTHORITIES)
 }
 
 fn is_local(options: &PgConnectOptions) -> bool {
@@ -41,6 +55,14 @@ fn is_local(options: &PgConnectOptions) -> bool {
 
 /// Opens a connection. If there is a CA file, exactly its authorities are trusted.
 pub(super) async fn connect(options: &PgConnectOptions) -> Result<PgConnection, ConnectError> {
+    if names_system_authorities(options) {
+        // The driver would look for a file of that name.
+        return Ok(options
+            .clone()
+            .ssl_root_cert_from_pem(ca_file::placeholder_authority()?)
+            .connect()
+            .await?);
+    }
     if !needs_ca_file(options) {
         return Ok(options.connect().await?);
     }
@@ -99,15 +121,18 @@ pub(super) fn has_certificate(options: &PgConnectOptions) -> bool {
     files(options).certificate.is_some()
 }
 
-/// Returns the TLS files from the URL or the environment. As in psql, an empty name is no file.
+/// Returns the TLS files from the URL or the environment.
 fn files(options: &PgConnectOptions) -> TlsFiles {
-    let path = |name| {
-        let value = url::driver_parameter(options, name)?;
-        // The driver adds the prefix `file: ` to a path.
-        let path = value.strip_prefix("file: ").unwrap_or(&value);
-        (!path.is_empty()).then(|| PathBuf::from(path))
-    };
-    TlsFiles { ca: path("sslrootcert"), certificate: path("sslcert"), key: path("sslkey") }
+    let ca = path(options, "sslrootcert").filter(|path| path.as_os_str() != SYSTEM_AUTHORITIES);
+    TlsFiles { ca, certificate: path(options, "sslcert"), key: path(options, "sslkey") }
+}
+
+/// Returns the path in a parameter or in its environment variable. As in psql, an empty name is no file.
+fn path(options: &PgConnectOptions, parameter: &str) -> Option<PathBuf> {
+    let value = url::driver_parameter(options, parameter)?;
+    // The driver adds the prefix `file: ` to a path.
+    let path = value.strip_prefix("file: ").unwrap_or(&value);
+    (!path.is_empty()).then(|| PathBuf::from(path))
 }
 
 fn probe_tls(host: &str, port: u16, files: &TlsFiles, verify: TlsVerification) -> TlsProbeResult {

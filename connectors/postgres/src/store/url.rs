@@ -57,12 +57,6 @@ pub(super) fn servers_in_mode(
             ))
         })?;
 
-        // As in psql, an address without a host takes the place of the default host.
-        let options = match host_address(&options).filter(|_| !parsed.names_host()) {
-            Some(address) => options.host(&address.to_string()),
-            None => options,
-        };
-
         let options = super::encryption::with_implied_mode(options.disable_statement_logging());
         let options = if is_pooled {
             options.extra_float_digits(None)
@@ -207,6 +201,7 @@ mod tests {
     fn host_address_is_also_the_host_unless_the_url_names_one() {
         for (url, host) in [
             ("postgres:///d?hostaddr=192.0.2.1", "192.0.2.1"),
+            ("postgres://u@:5433/d?hostaddr=192.0.2.1", "192.0.2.1"),
             ("postgres://u@db/d?hostaddr=192.0.2.1", "db"),
             ("postgres:///d?host=db&hostaddr=192.0.2.1", "db"),
         ] {

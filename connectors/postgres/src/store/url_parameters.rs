@@ -5,6 +5,7 @@
 //!
 //! Invariant: a parameter that asks for security is either honoured or refused.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use oncesink_engine::internal::RdsIamLogin;
@@ -116,6 +117,9 @@ pub(super) const UNSUPPORTED: [UnsupportedSetting; 9] = [
     },
 ];
 
+/// The value of `sslrootcert` or `PGSSLROOTCERT` that names no file, but the authorities that the system trusts.
+pub(super) const SYSTEM_AUTHORITIES: &str = "system";
+
 /// The modes that require TLS, from the weakest to the strongest.
 const ENCRYPTED: [&str; 3] = ["require", "verify-ca", "verify-full"];
 
@@ -164,6 +168,7 @@ impl ParsedUrl {
             parsed.iam.refuse_password(address::has_password(url))?;
         }
         parsed.apply_implied_modes()?;
+        parsed.use_address_as_host();
         Ok(parsed)
     }
 
@@ -174,12 +179,29 @@ impl ParsedUrl {
         url_parameters::join(&self.address, &parameters)
     }
 
-    /// Returns whether the URL or the environment names a host, apart from an address in `hostaddr`.
-    pub(super) fn names_host(&self) -> bool {
-        let hosts = address::UrlParts::split(&self.address).map_or("", |url| url.hosts);
-        !hosts.is_empty()
-            || self.for_driver.iter().any(|(name, _)| name == "host")
-            || std::env::var("PGHOST").is_ok_and(|host| !host.starts_with('/'))
+    /// Makes the address in `hostaddr` or `PGHOSTADDR` the host, unless the URL or the environment names one.
+    /// As in psql, the password file is then searched for that address, which the driver does while it parses.
+    fn use_address_as_host(&mut self) {
+        let Some(mut url) = address::UrlParts::split(&self.address) else { return };
+        let names_host = !(url.hosts.is_empty() || url.hosts.starts_with(':'))
+            || self.parameter("host").is_some()
+            || std::env::var("PGHOST").is_ok_and(|host| !host.starts_with('/'));
+        let address =
+            self.parameter("hostaddr").map(str::to_owned).or_else(|| std::env::var("PGHOSTADDR").ok());
+        let Some(address) = address.filter(|address| !names_host && address.parse::<IpAddr>().is_ok()) else {
+            return;
+        };
+
+        // The driver rejects a user or a port without a host before it reads the parameter that replaces it.
+        let hosts = format!("localhost{}", url.hosts);
+        url.hosts = &hosts;
+        self.address = url.join();
+        self.for_driver.push(("host".to_owned(), address));
+    }
+
+    /// Returns the value that the driver gets for a parameter.
+    fn parameter(&self, name: &str) -> Option<&str> {
+        self.for_driver.iter().rev().find(|(other, _)| other == name).map(|(_, value)| value.as_str())
     }
 
     /// Adds a parameter, and returns whether its name is known.
@@ -227,7 +249,10 @@ impl ParsedUrl {
             ("aws_role", _) => self.iam.role = Some(value.to_owned()),
 
             // These parameters imply a TLS mode.
-            ("sslrootcert", "system") => self.implied_modes.push(("sslrootcert=system", &ENCRYPTED[2..])),
+            ("sslrootcert", SYSTEM_AUTHORITIES) => {
+                self.implied_modes.push(("sslrootcert=system", &ENCRYPTED[2..]));
+                self.for_driver.push((name.to_owned(), value.to_owned()));
+            }
             // A direct handshake only saves a round trip.
             ("sslnegotiation", "direct") => self.implied_modes.push(("sslnegotiation=direct", &ENCRYPTED)),
             ("sslnegotiation", _) => {
@@ -263,10 +288,9 @@ impl ParsedUrl {
     fn apply_implied_modes(&mut self) -> Result<(), String> {
         self.implied_modes.sort_by_key(|(_, modes)| modes.len());
         for (parameter, modes) in &self.implied_modes {
-            let given = self.for_driver.iter().rev().find(|(name, _)| name == "sslmode");
             let satisfies = |mode: &str| modes.contains(&&*mode.to_ascii_lowercase());
-            match given {
-                Some((_, mode)) if satisfies(mode) => {}
+            match self.parameter("sslmode") {
+                Some(mode) if satisfies(mode) => {}
                 Some(_) => {
                     return Err(format!(
                         "the url's sslmode contradicts {parameter}; write sslmode={}",
@@ -297,7 +321,7 @@ mod tests {
         for (query, expected) in [
             ("sslmode=require&channel_binding=prefer&connect_timeout=15", "sslmode=require"),
             ("sslmode=require&supa=base-pooler.x&pgbouncer=true&connection_limit=1", "sslmode=require"),
-            ("sslnegotiation=direct&sslrootcert=system", "sslmode=verify-full"),
+            ("sslnegotiation=direct&sslrootcert=system", "sslrootcert=system&sslmode=verify-full"),
             ("ssl=true&keepalives=1&gssencmode=disable", "sslmode=require"),
             ("sslmode=verify-full&ssl=true", "sslmode=verify-full"),
             ("schema=My%20shop", "options=-c search_path=\"My\\ shop\""),

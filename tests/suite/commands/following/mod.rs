@@ -95,6 +95,7 @@ cases! {
         protobuf_without_schema_file on Postgres,
         protobuf_with_length_prefix on Postgres,
         binary_key_that_is_not_utf8 on Postgres,
+        multirange_parameter_of_custom_sql on Postgres,
         row_security_on_the_internal_tables on Postgres,
         init_for_a_table_whose_rows_are_hidden on Postgres,
         key_with_fewer_fields_than_the_primary_key on Postgres,

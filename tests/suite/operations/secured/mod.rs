@@ -7,4 +7,5 @@ mod fixture;
 mod flow;
 mod kafka;
 mod libraries;
+mod logins;
 mod rotation;

@@ -7,9 +7,11 @@
 //!
 //! Invariant: nothing that is derived from a password reaches a server before it has been verified.
 
+mod placeholder;
 mod server;
 mod socket;
 
+pub use placeholder::placeholder_authority;
 pub use server::{ServerAddress, UnverifiedServer, VerifiedStream};
 pub use socket::{DriverSocket, relay};
 
