@@ -10,7 +10,7 @@ use oncesink::internal::StoreSource;
 use oncesink::internal::observer::{OffsetsSnapshot, StoreObserver};
 use oncesink::internal::store::SessionSharing;
 use oncesink::internal::store::StoredSinkName;
-use oncesink::internal::store::events::TableKeys;
+use oncesink::internal::store::events::{TableAccess, TableKeys};
 use oncesink::internal::tables::{check_keys, table_diagnostics};
 use oncesink::letters::{self, AcceptedRisks, DeadLetterFilter, RecordReadSettings, ReplayReport};
 use oncesink::plan::Diagnostic;
@@ -29,6 +29,8 @@ pub(crate) struct InspectedTargets {
     pub(crate) infers_rows: bool,
     /// Each topic with its target.
     pub(crate) targets: Vec<(Arc<str>, String)>,
+    /// The tables that the mappings write.
+    pub(crate) written: Vec<TableAccess>,
     /// The keys by which the topics find their rows.
     pub(crate) keys: Vec<TableKeys>,
     pub(crate) warnings: BTreeSet<Diagnostic>,
@@ -277,6 +279,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
             let targets = stored_targets(&(self.stores)(sink, &sink.group, who)?, sink, topics).await?;
             return Ok(InspectedTargets {
                 targets,
+                written: Vec::new(),
                 keys: Vec::new(),
                 warnings: BTreeSet::new(),
                 needs_time_zone: false,
@@ -307,7 +310,9 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
             Repetition::Unknown
         };
 
+        let tables = topics.iter().flat_map(|topic| opened.built_in().target_tables(topic));
         Ok(InspectedTargets {
+            written: tables.map(|table| table.access).collect(),
             keys: topics.iter().flat_map(|topic| opened.built_in().table_keys(topic)).collect(),
             warnings: table_diagnostics(opened.built_in(), &targets),
             needs_time_zone: topics.iter().any(|topic| opened.built_in().hazards(topic).needs_time_zone),

@@ -9,6 +9,7 @@ use oncesink::inbox::{self, DedupeOptions, SeenIds};
 use oncesink::internal::id_paths::{self, StoredIdsAction};
 use oncesink::internal::kafka::Monitor;
 use oncesink::internal::store::controls::OperatorControls;
+use oncesink::internal::store::events::TableAccess;
 use oncesink::internal::store::{ResetGuards, StoreCheckWithCause, StoredIdentity, record_overrides};
 use oncesink::letters::DeadLetterStore;
 use oncesink::store::operator_rules::{
@@ -26,6 +27,7 @@ pub(crate) trait AnyStore: Send + Sync {
         Ok(self.preflight_with_cause().await?.0)
     }
     async fn advice(&self) -> Result<TargetCheck, Failure>;
+    async fn check_dead_letters(&self, targets: &[TableAccess]) -> Result<TargetCheck, Failure>;
     async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError>;
     async fn migration_text(&self) -> Result<String, CommandError>;
     async fn status(&self, group: &str) -> Result<Vec<StatusRow>, CommandError>;
@@ -97,6 +99,10 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
 
     async fn advice(&self) -> Result<TargetCheck, Failure> {
         self.store.advice().await
+    }
+
+    async fn check_dead_letters(&self, targets: &[TableAccess]) -> Result<TargetCheck, Failure> {
+        self.store.check_dead_letters(targets).await
     }
 
     async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError> {

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use oncesink::config::SinkSection;
+use oncesink::config::{OnBadRecord, SinkSection};
 use oncesink::entries::TargetCheck;
+use oncesink::internal::store::events::TableAccess;
 use oncesink::internal::store::halts::{HaltKind, IF_RENAMED, UNDO_OR_OWN_GROUP};
 use oncesink::internal::store::{StoredSinkName, StoredState};
 use oncesink::internal::{DeliveryGuarantee, TopicIdSupport};
@@ -102,10 +103,10 @@ impl DatabaseCheck<'_> {
         report.servers.add(sink, sharing, advice.capacity.clone());
 
         let mut targets = None;
-        let mut warnings = BTreeSet::new();
+        let (mut warnings, mut written) = (BTreeSet::new(), Vec::new());
         let verdict = match inspected {
             Ok(found) => {
-                warnings = found.warnings;
+                (warnings, written) = (found.warnings, found.written);
                 Ok(describe_server(store, targets.insert(found.targets)))
             }
             Err(SinkError::Failed(failure)) => {
@@ -122,7 +123,24 @@ impl DatabaseCheck<'_> {
         }
         report.checks.extend(CheckFinding::from_advice("target", &database, advice));
         report.checks.extend(warnings.into_iter().map(table_finding));
+        if sink.on_bad_record == OnBadRecord::DeadLetter && store.problems.is_empty() {
+            report.checks.extend(self.check_dead_letters(&written).await?);
+        }
         Ok(targets)
+    }
+
+    /// Checks that the sink can save dead letters, and who can read them.
+    async fn check_dead_letters(&self, written: &[TableAccess]) -> Result<Vec<CheckFinding>, CliError> {
+        let database = self.sink.target.shown();
+        let problem = |problem: String| CheckFinding::new("target", &database, Err(problem));
+
+        Ok(match self.context.store(self.sink)?.check_dead_letters(written).await {
+            Ok(found) => {
+                let problems = Vec::from_iter(found.problems.iter().cloned().map(problem));
+                problems.into_iter().chain(CheckFinding::from_advice("target", &database, found)).collect()
+            }
+            Err(failure) => vec![problem(failure.to_string())],
+        })
     }
 
     /// Checks the mappings of the `writable` topics against their records, and finds the DDL for all topics.

@@ -51,7 +51,7 @@ pub(crate) use identity::check_replica_identity;
 pub(crate) use kind::BUILT_IN;
 pub(crate) use kind::{IntervalBounds, IntervalField, NumericBounds, ScalarType};
 pub(crate) use objects::{read_objects, refuse_deferrable_key};
-pub(crate) use obstacles::add_missing_permissions;
+pub(crate) use obstacles::{ALLOWED_COMMANDS, add_missing_permissions};
 pub(crate) use omission::omissions;
 pub(crate) use partitions::partitions_of;
 pub(crate) use read::{check_written_table, free_table_name, read};

@@ -9,7 +9,7 @@ use crate::store::Tx;
 
 /// Returns our role, and the commands of the policies that can let it access a row. A restrictive policy
 /// allows nothing by itself, and a policy without USING allows only new rows. The role 0 is PUBLIC.
-const ALLOWED_COMMANDS: &str = "
+pub(crate) const ALLOWED_COMMANDS: &str = "
     SELECT current_user::text, ARRAY(
         SELECT CASE WHEN p.polqual IS NULL THEN 'a' ELSE p.polcmd::text END
           FROM pg_catalog.pg_policy p

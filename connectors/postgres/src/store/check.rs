@@ -119,20 +119,22 @@ async fn hidden_rows_problem(
     }
 
     let role = found.role.as_deref().unwrap_or_default();
-    let policy = |(table,): &(String,)| {
-        let table = DIALECT.qualified(&names.schema, table);
-        format!(
-            "CREATE POLICY {} ON {table} TO {} USING (true);",
-            quote(&format!("oncesink_{role}")),
-            quote(role)
-        )
-    };
+    let policy = |(table,): &(String,)| full_policy(&DIALECT.qualified(&names.schema, table), role);
     let policies: Vec<String> = hidden.iter().map(policy).collect();
     Ok(Some(format!(
         "row-level security hides the rows of the internal tables from role {role}. Give the role BYPASSRLS, or \
          run: {}",
         policies.join(" ")
     )))
+}
+
+/// Returns the statement that lets a role access all rows of one of our tables, whose name is quoted.
+pub(super) fn full_policy(table: &str, role: &str) -> String {
+    format!(
+        "CREATE POLICY {} ON {table} TO {} USING (true);",
+        quote(&format!("oncesink_{role}")),
+        quote(role)
+    )
 }
 
 async fn check_tables(

@@ -58,6 +58,7 @@ mod tables;
 // Checks of the server and its tables.
 mod advice;
 mod check;
+mod dead_letter_access;
 pub(crate) mod exposure;
 pub(crate) mod storage;
 

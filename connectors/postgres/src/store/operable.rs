@@ -5,6 +5,7 @@ use oncesink_engine::config::{Environment, OptionalFeature, SinkSection};
 use oncesink_engine::entries::TargetCheck;
 use oncesink_engine::internal::observer::{OffsetsSnapshot, StoreObserver};
 use oncesink_engine::internal::store::SessionSharing;
+use oncesink_engine::internal::store::events::TableAccess;
 use oncesink_engine::relay::{Backlog, OutboxTableConfig};
 use oncesink_engine::store::operator_rules::CommandError;
 use oncesink_engine::{Failure, OperableStore};
@@ -54,6 +55,10 @@ oncesink_sql::with_shared_methods! {
             let mut advice = Self::advice(self).await?;
             advice.capacity = Some(self.capacity().await?);
             Ok(advice)
+        }
+
+        async fn check_dead_letters(&self, targets: &[TableAccess]) -> Result<TargetCheck, Failure> {
+            self.dead_letter_access(targets).await
         }
 
         async fn migration_text(&self) -> Result<String, CommandError> {

@@ -11,6 +11,7 @@ use oncesink_engine::inbox::EventIdEntry;
 use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::internal::store::StoreCheckWithCause;
 use oncesink_engine::internal::store::apply_settings;
+use oncesink_engine::internal::store::events::TableAccess;
 use oncesink_engine::store::operator_rules::{CommandError, OffsetMeaning};
 use oncesink_engine::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Settled, Starts, Step, Store, Wanted,
@@ -223,6 +224,10 @@ oncesink_sql::with_shared_methods! {
 
         async fn advice(&self) -> Result<TargetCheck, Failure> {
             self.database.advice().await
+        }
+
+        async fn check_dead_letters(&self, targets: &[TableAccess]) -> Result<TargetCheck, Failure> {
+            self.database.check_dead_letters(targets).await
         }
 
         async fn migration_text(&self) -> Result<String, CommandError> {

@@ -22,6 +22,7 @@ use crate::model::record::TopicPartition;
 use crate::model::sink::Sink;
 use crate::model::store::budget::SessionSharing;
 use crate::model::store::controls::{DeadLetterRangeSource, OperatorControls};
+use crate::model::store::events::TableAccess;
 use crate::model::store::operator_rules::{
     CommandError, OffsetMeaning, OffsetMove, ResetRequest, ResetTarget, StatusRow, StoreCheckReport,
     StoreCheckWithCause, other_log,
@@ -124,6 +125,14 @@ pub trait OperableStore: Store + Sized {
     /// Returns the warnings and notes that `check` prints in addition to the result of `preflight`.
     #[doc(hidden)]
     async fn advice(&self) -> Result<TargetCheck, Failure> {
+        Ok(TargetCheck::default())
+    }
+
+    /// Returns the problems and warnings that `check` prints for a sink that saves dead letters, and that
+    /// writes these `targets`.
+    #[doc(hidden)]
+    async fn check_dead_letters(&self, targets: &[TableAccess]) -> Result<TargetCheck, Failure> {
+        let _ = targets;
         Ok(TargetCheck::default())
     }
 
