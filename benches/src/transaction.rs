@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use oncesink::plan::Config;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::position::{Interval, StartPolicy};
 use oncesink::postgres::{Postgres, PostgresConfig, Session};
 use oncesink::sqlx::{Connection, Executor, PgConnection};
@@ -40,7 +40,7 @@ impl Bench {
 
         let session = store.connect().await.expect("connecting");
         let mut tx = store.begin(session, oncesink::Statements::Foreign).await.expect("beginning");
-        let config: Config = serde_json::from_str("{}").expect("an empty configuration");
+        let config: ConfiguredTableMappings = serde_json::from_str("{}").expect("an empty configuration");
         let sink = Tables::open(&config, &[TOPIC.to_owned()], &mut tx).await.expect("opening the sink");
         store.rollback(tx).await;
         Self { schema, store, sink, fence }

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use oncesink::plan::ConfiguredTableMappings;
+use oncesink::plan::{TableMappingSection, TableSinkConfig};
 use oncesink::postgres::Postgres;
 use oncesink_postgres::{TableSink, Tables};
 use regex::Regex;
@@ -60,15 +60,27 @@ fn abilities(command: &Command, kind: &str) -> Vec<&'static str> {
     all.into_iter().flatten().collect()
 }
 
+/// The options of a sink that has the same table mapping for all topics.
+#[derive(serde::Deserialize)]
+struct OneMapping(TableMappingSection);
+
+impl TableSinkConfig for OneMapping {
+    fn sections(&self, topic: &str) -> Vec<(String, TableMappingSection)> {
+        vec![(topic.to_owned(), self.0.clone())]
+    }
+}
+
 #[test]
 fn a_sink_that_replaces_a_bundled_one_can_neither_verify_nor_delete_rows() {
     let bundled = Command::bundled();
     assert_eq!(abilities(&bundled, "postgres"), ["offline", "create", "verify", "delete", "relay"]);
-    assert_eq!(abilities(&bundled.with::<Postgres, Tables>(), "postgres"), ["offline", "create", "relay"]);
+
+    let replaced = bundled.with::<Postgres, TableSink<OneMapping>>();
+    assert_eq!(abilities(&replaced, "postgres"), ["offline", "create", "relay"]);
 }
 
 #[test]
 fn a_bundled_sink_that_a_program_adds_itself_can_be_verified() {
-    let command = Command::default().with::<Postgres, TableSink<ConfiguredTableMappings>>();
+    let command = Command::default().with::<Postgres, Tables>();
     assert_eq!(abilities(&command, "postgres"), ["offline", "create", "verify"]);
 }

@@ -7,7 +7,9 @@ use oncesink_sql::Database;
 use oncesink_sql::internal::dialect::WrittenTable;
 use oncesink_sql::internal::offline::TableFactory;
 use oncesink_sql::internal::sink;
-use oncesink_sql::plan::{Config, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings};
+use oncesink_sql::plan::{
+    ConfiguredTableMappings, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings,
+};
 use oncesink_sql::statement::Statement;
 use sqlx::AssertSqlSafe;
 
@@ -16,8 +18,8 @@ use crate::equal_keys;
 use crate::store::{self, Tx};
 use crate::{custom_sql, write};
 
-/// A sink that writes records to MySQL or MariaDB tables, configured in code with a [`Config`].
-pub type Tables = TableSink<Config>;
+/// A sink that writes records to MySQL or MariaDB tables, with the options of a configuration file.
+pub type Tables = TableSink<ConfiguredTableMappings>;
 
 /// A sink that writes records to MySQL or MariaDB tables, with options of type `C`.
 pub type TableSink<C> = sink::TableSink<Mysql, C>;

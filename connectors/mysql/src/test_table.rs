@@ -16,10 +16,9 @@ const FURTHER: [&str; 4] = ["bigint unsigned", "decimal unsigned", "double unsig
 /// has a unique index.
 ///
 /// # Errors
-/// Fails like [`Mapping::compile`].
-pub fn of_every_type(section: impl Into<TableMappingSection>, topic: &str) -> Result<Tables, String> {
+/// Fails like [`Mapping::of`].
+pub fn of_every_type(section: TableMappingSection, topic: &str) -> Result<Tables, String> {
     let mut mappings = TopicMappings::default();
-    let section = section.into();
     let table = Arc::new(table(section.key()));
     mappings.add(topic, Mapping::of(section, table)?);
     Ok(Tables::of(mappings))

@@ -7,7 +7,9 @@ use oncesink_sql::Database;
 use oncesink_sql::internal::dialect::WrittenTable;
 use oncesink_sql::internal::offline::TableFactory;
 use oncesink_sql::internal::sink;
-use oncesink_sql::plan::{Config, Mode, RecordPosition, TableMappingSection, TableName, TopicMappings};
+use oncesink_sql::plan::{
+    ConfiguredTableMappings, Mode, RecordPosition, TableMappingSection, TableName, TopicMappings,
+};
 use oncesink_sql::statement::Statement;
 use sqlx::AssertSqlSafe;
 
@@ -16,8 +18,8 @@ use crate::encode::EncodedBatch;
 use crate::store::{Tx, exposure};
 use crate::{custom_sql, search, write};
 
-/// A sink that writes records to Postgres tables, configured in code with a [`Config`].
-pub type Tables = TableSink<Config>;
+/// A sink that writes records to Postgres tables, with the options of a configuration file.
+pub type Tables = TableSink<ConfiguredTableMappings>;
 
 /// A sink that writes records to Postgres tables, with options of type `C`.
 pub type TableSink<C> = sink::TableSink<Postgres, C>;

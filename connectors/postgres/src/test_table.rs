@@ -27,10 +27,9 @@ const BOUNDED: [(&str, u32, i32); 9] = [
 /// has a unique index.
 ///
 /// # Errors
-/// Fails like [`Mapping::compile`].
-pub fn of_every_type(section: impl Into<TableMappingSection>, topic: &str) -> Result<Tables, String> {
+/// Fails like [`Mapping::of`].
+pub fn of_every_type(section: TableMappingSection, topic: &str) -> Result<Tables, String> {
     let mut mappings = TopicMappings::default();
-    let section = section.into();
     let table = Arc::new(table(section.key()));
     mappings.add(topic, Mapping::of(section, table)?);
     Ok(Tables::of(mappings))

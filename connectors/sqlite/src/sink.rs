@@ -5,7 +5,9 @@ use oncesink_engine::{Batch, Failure, SinkError, Written};
 use oncesink_sql::Database;
 use oncesink_sql::internal::offline::TableFactory;
 use oncesink_sql::internal::sink;
-use oncesink_sql::plan::{Config, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings};
+use oncesink_sql::plan::{
+    ConfiguredTableMappings, EqualKeys, RecordPosition, TableMappingSection, TableName, TopicMappings,
+};
 use oncesink_sql::statement::Statement;
 use sqlx::AssertSqlSafe;
 
@@ -13,8 +15,8 @@ use crate::catalog::{self, Table};
 use crate::store::Tx;
 use crate::{custom_sql, write};
 
-/// A sink that writes records to SQLite tables, configured in code with a [`Config`].
-pub type Tables = TableSink<Config>;
+/// A sink that writes records to SQLite tables, with the options of a configuration file.
+pub type Tables = TableSink<ConfiguredTableMappings>;
 
 /// A sink that writes records to SQLite tables, with options of type `C`.
 pub type TableSink<C> = sink::TableSink<Sqlite, C>;

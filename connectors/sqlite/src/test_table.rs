@@ -15,10 +15,9 @@ const BOUNDED: [&str; 5] = ["DECIMAL(12,2)", "VARCHAR(3)", "BLOB(3)", "TIME(3)",
 /// has a unique index.
 ///
 /// # Errors
-/// Fails like [`Mapping::compile`].
-pub fn of_every_type(section: impl Into<TableMappingSection>, topic: &str) -> Result<Tables, String> {
+/// Fails like [`Mapping::of`].
+pub fn of_every_type(section: TableMappingSection, topic: &str) -> Result<Tables, String> {
     let mut mappings = TopicMappings::default();
-    let section = section.into();
     let table = Arc::new(table(section.key()));
     mappings.add(topic, Mapping::of(section, table)?);
     Ok(Tables::of(mappings))

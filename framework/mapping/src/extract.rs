@@ -71,7 +71,7 @@ impl Selection {
         if section.write_mode == WriteMode::Skip {
             return Ok(TableRoute::Skip(section.when));
         }
-        section.config.delete.take_if(|_| self.rejects_tombstones);
+        section.delete.take_if(|_| self.rejects_tombstones);
 
         // The extra column has no source. Its converter serves the fields that are not listed.
         let values = self.values.iter().cloned().chain([(String::new(), ValueKind::Any)]);

@@ -14,9 +14,6 @@ pub use oncesink_engine::{
 pub use crate::batch::changes::{Changes, RecordPosition, SelectedRows};
 pub use crate::batch::encode::{EncodedBatch, TopicMappings, WriteTarget, missing_rows, none_unmatched};
 pub use crate::batch::equal_keys::EqualKeys;
-pub use crate::config::table_config::{
-    ColumnConfig, ColumnFrom, Config, KeyFrom, TableConfig, TombstoneAction, UnknownFields,
-};
 pub use crate::config::template::{TableName, expand};
 pub use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig};
 pub use crate::decode::schema_file::check_schema_files;

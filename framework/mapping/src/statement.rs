@@ -81,10 +81,8 @@ impl Statement {
             ));
         }
 
-        let by_name = section
-            .config
-            .by_name
-            .unwrap_or_else(|| !section.columns.values().any(|keys| keys.value.has_source()));
+        let by_name =
+            section.by_name.unwrap_or_else(|| !section.columns.values().any(|keys| keys.value.has_source()));
         for Parameter { name, class, optional } in &mut statement.parameters {
             *optional = section.columns.get(name).is_some_and(|keys| keys.value.is_optional());
             *class = match section.columns.get(name).map(|keys| (keys.value.reading, keys.value.conversion)) {

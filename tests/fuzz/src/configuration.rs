@@ -34,7 +34,7 @@ pub(crate) fn run(input: &[u8]) {
     assert!(!config.sinks.is_empty());
     hides(&format!("{:?}", config.kafka));
     for sink in &config.sinks {
-        if let Err(mistakes) = sink.sink_config::<plan::Config>() {
+        if let Err(mistakes) = sink.sink_config::<plan::ConfiguredTableMappings>() {
             assert_readable(mistakes.lines());
         }
     }

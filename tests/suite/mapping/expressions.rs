@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncesink::plan::{Cell, Column, Config, ConfiguredTableMappings, Mapping, Table, TableSinkConfig};
+use oncesink::plan::{Cell, Column, ConfiguredTableMappings, Mapping, Table, TableSinkConfig};
 use oncesink::value::{ColumnReadOptions, ConversionError};
 use oncesink_test_support::kafka::Record;
 use serde_json::{Value, json};
@@ -301,10 +301,7 @@ fn other_connectors_reject_an_expression() {
     let options = r#"{"table":{"columns":{"n":{"sql":":a"}}}}"#;
     let (_, section) =
         serde_json::from_str::<ConfiguredTableMappings>(options).unwrap().sections("t").remove(0);
-    for error in [
-        Mapping::of(section, Arc::new(ForeignTable)).unwrap_err(),
-        serde_json::from_str::<Config>(options).unwrap_err().to_string(),
-    ] {
-        assert!(error.contains("does not support a SQL expression"), "{error}");
-    }
+
+    let error = Mapping::of(section, Arc::new(ForeignTable)).unwrap_err();
+    assert!(error.contains("does not support a SQL expression"), "{error}");
 }

@@ -1,7 +1,7 @@
 //! Runs the conformance kit on the bundled sink.
 
 use oncesink::mysql::{Mysql, Tx};
-use oncesink::plan::Config;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::testing::{Kit, TestRecord};
 use oncesink::{Batch, Encoded, Sink, SinkError, Written, async_trait};
 use oncesink_mysql::Tables;
@@ -58,9 +58,13 @@ struct Foreign(Tables);
 #[async_trait]
 impl Sink<Mysql> for Foreign {
     const KIND: &'static str = "foreign";
-    type Config = Config;
+    type Config = ConfiguredTableMappings;
 
-    async fn open(config: Config, topics: &[String], tx: &mut Tx) -> Result<Self, SinkError> {
+    async fn open(
+        config: ConfiguredTableMappings,
+        topics: &[String],
+        tx: &mut Tx,
+    ) -> Result<Self, SinkError> {
         Tables::open(&config, topics, tx).await.map(Self)
     }
 

@@ -4,7 +4,7 @@
 mod shared;
 
 use oncesink::mysql::{Mysql, MysqlConfig, Tx};
-use oncesink::plan::{Config, ConfiguredTableMappings};
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::sqlx::Row;
 use oncesink::store::Store;
 use oncesink::{BadRecord, Batch, SinkError, Written};
@@ -67,7 +67,7 @@ impl Fixture {
         config: &str,
         topics: &[&str],
     ) -> Result<Tables, SinkError> {
-        let config: Config = serde_json::from_str(config).unwrap();
+        let config: ConfiguredTableMappings = serde_json::from_str(config).unwrap();
         let topics: Vec<_> = topics.iter().map(|topic| (*topic).to_owned()).collect();
         let store = store(url);
         let mut tx = begin(&store).await;

@@ -5,7 +5,7 @@ mod shared;
 
 use std::sync::Arc;
 
-use oncesink::plan::{Config, ConfiguredTableMappings};
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::postgres::{Postgres, PostgresConfig, Session, Tx};
 use oncesink::store::Store;
 use oncesink::{BadRecord, Batch, Part, SinkError, SliceBuilder, TopicPartition, Written};
@@ -54,7 +54,7 @@ impl Fixture {
 
     /// Opens a sink for the topics. `config` holds its options in JSON.
     pub(crate) async fn open(&self, config: &str, topics: &[&str]) -> Result<Tables, SinkError> {
-        let config: Config = serde_json::from_str(config).unwrap();
+        let config: ConfiguredTableMappings = serde_json::from_str(config).unwrap();
         let topics: Vec<_> = topics.iter().map(|topic| (*topic).to_owned()).collect();
         let mut tx = self.begin().await;
         let opened = Tables::open(&config, &topics, &mut tx).await;

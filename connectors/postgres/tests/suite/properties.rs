@@ -73,10 +73,11 @@ fn doubles_match_the_servers_conversion() {
         value.is_finite() && (value != 0.0 || !number.contains(|digit: char| ('1'..='9').contains(&digit)))
     });
     let numbers = numbers.prop_map(|number| (number.clone(), number));
-    check(
+    check_reading(
         "doubles",
         "CREATE TABLE t (v double precision, s text)",
         "v IS NULL OR v <> s::double precision",
+        r#"{"table":{"round":true}}"#,
         numbers,
     );
 }

@@ -3,7 +3,7 @@
 #[path = "../../../sql/tests/shared/fixture.rs"]
 mod shared;
 
-use oncesink::plan::Config;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::sqlite::{Sqlite, SqliteConfig, Tx};
 use oncesink::store::Store;
 use oncesink::{Batch, SinkError, Written};
@@ -44,7 +44,7 @@ impl Fixture {
 
     /// Opens a sink for the topics. `config` holds its options in JSON.
     pub(crate) async fn open(&self, config: &str, topics: &[&str]) -> Result<Tables, SinkError> {
-        let config: Config = serde_json::from_str(config).unwrap();
+        let config: ConfiguredTableMappings = serde_json::from_str(config).unwrap();
         let topics: Vec<_> = topics.iter().map(|topic| (*topic).to_owned()).collect();
         let mut tx = self.begin().await;
         let opened = Tables::open(&config, &topics, &mut tx).await;

@@ -59,9 +59,6 @@ impl SequencedRow {
 }
 
 /// The changes to write to one target table: first the deletes, then the rows of each group.
-///
-/// A truncate, [`Changes::updates`] and a [`MergeRules`] result only from options that
-/// [`TableConfig`](crate::config::table_config::TableConfig) does not have.
 #[derive(Debug)]
 pub struct Changes {
     pub(crate) groups: RowGroups,

@@ -471,8 +471,8 @@ mod diagnostics {
 
     #[test]
     fn a_mode_by_key_needs_a_key_or_a_primary_key() {
-        let config = serde_json::from_str(r#"{"mode":"upsert","delete":"none"}"#).unwrap();
-        let error = Mapping::compile(&config, Arc::new(MemoryTable::new(false))).unwrap_err();
+        let section = serde_json::from_str(r#"{"mode":"upsert","delete":"none"}"#).unwrap();
+        let error = Mapping::of(section, Arc::new(MemoryTable::new(false))).unwrap_err();
         assert!(error.contains("table t has no primary key"), "{error}");
     }
 

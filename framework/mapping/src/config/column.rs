@@ -8,7 +8,6 @@ use serde::de::value::SeqAccessDeserializer;
 use serde::de::{self, Deserializer, MapAccess, SeqAccess, Visitor};
 
 use super::field_path::FieldPath;
-use super::table_config::{ColumnConfig, ColumnFrom};
 use crate::convert::options::ValueConversion;
 use crate::convert::timestamp_converter::TimestampConverter;
 use crate::value::ValueInterpretation;
@@ -127,40 +126,6 @@ impl ColumnOptions {
 
         self.conversion = Some(ValueConversion::Binary { is_latin1, pad_to: Some(length) });
         Ok(())
-    }
-}
-
-impl From<&ColumnConfig> for ColumnOptions {
-    fn from(config: &ColumnConfig) -> Self {
-        let keys = Self { reading: config.reading, ..Self::default() };
-        match config.from.clone() {
-            Some(ColumnFrom::Path(path)) => Self { from: vec![FieldPath::Record(path)], ..keys },
-            Some(ColumnFrom::Constant(raw)) => Self { constant: Some(raw), ..keys },
-            None => keys,
-        }
-    }
-}
-
-impl TryFrom<ColumnOptions> for ColumnConfig {
-    type Error = &'static str;
-
-    fn try_from(keys: ColumnOptions) -> Result<Self, Self::Error> {
-        const MORE: &str = "this connector accepts only one field path or a constant for a column, and does not support \
-             add, join or optional";
-        let from = match keys.from.as_slice() {
-            _ if keys.sql.is_some() => return Err(crate::config::UNSUPPORTED_EXPRESSION),
-            _ if keys.time_format.is_some() => return Err("this connector does not support time_format"),
-            _ if keys.round.is_some() || keys.timestamp_converter.is_some() => {
-                return Err("this connector does not support round or timestamp_converter");
-            }
-            _ if keys.add || keys.is_optional() || keys.join.is_some() || keys.conversion.is_some() => {
-                return Err(MORE);
-            }
-            [] => keys.constant.map(ColumnFrom::Constant),
-            [FieldPath::Record(path)] => Some(ColumnFrom::Path(path.clone())),
-            _ => return Err(MORE),
-        };
-        Ok(Self { from, reading: keys.reading })
     }
 }
 

@@ -1,7 +1,7 @@
 //! Parses the table mappings in the configuration file.
 //!
-//! The options that [`Config`] and its types lack are stored in the types of this module. This module must
-//! not use a database.
+//! This module must not use a database. The names in the options are checked against the catalog when the
+//! sink is opened.
 
 mod column;
 mod condition;
@@ -15,8 +15,9 @@ pub(crate) mod quoting;
 mod raw_section;
 pub(crate) mod router;
 mod section;
-pub(crate) mod table_config;
 pub(crate) mod template;
+#[cfg(test)]
+mod tests;
 mod when;
 
 use std::collections::BTreeMap;
@@ -32,11 +33,12 @@ pub(crate) use column::ColumnOptions;
 pub(crate) use condition::FoundField;
 pub(crate) use field_path::FieldPath;
 pub use section::TableMappingSection;
-pub(crate) use section::{NullRowsAction, TruncateAction, WriteMode};
+pub(crate) use section::{
+    KeyFrom, NullRowsAction, TombstoneAction, TruncateAction, UnknownFields, WriteMode,
+};
 pub(crate) use when::{CsvFields, FilterInput, RecordFilter};
 
 use crate::config::naming::FieldNaming;
-use crate::config::table_config::Config;
 use crate::config::template::TableName;
 use crate::value::session_zone::SessionZone;
 
@@ -47,8 +49,7 @@ pub(crate) const UNSUPPORTED_EXPRESSION: &str =
 /// The reference for the options in `[sinks.<name>.table]`, which is appended to that of the engine.
 pub const REFERENCE: &str = include_str!("../reference.toml");
 
-/// The table mappings with which a table sink is opened: either a [`Config`] that a program built, or the
-/// [`ConfiguredTableMappings`] of a configuration file.
+/// The table mappings with which a table sink is opened. [`ConfiguredTableMappings`] implements this.
 pub trait TableSinkConfig: DeserializeOwned + Send + Sync + 'static {
     /// Returns the table mappings of a topic in order, each with a unique name for use in messages.
     fn sections(&self, topic: &str) -> Vec<(String, TableMappingSection)>;
@@ -81,13 +82,8 @@ pub trait TableSinkConfig: DeserializeOwned + Send + Sync + 'static {
     }
 }
 
-impl TableSinkConfig for Config {
-    fn sections(&self, topic: &str) -> Vec<(String, TableMappingSection)> {
-        vec![(self.section(topic), self.of(topic).into())]
-    }
-}
-
-/// All table mappings of a sink, as read from the configuration file.
+/// All table mappings of a sink. They are read from the configuration file, or deserialized by a program from
+/// an object with the members `table` and `tables`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(from = "ConfigWithTopics<RawTableMappings>")]
 pub struct ConfiguredTableMappings {
@@ -100,7 +96,7 @@ pub struct ConfiguredTableMappings {
 }
 
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields, rename = "Config")]
+#[serde(deny_unknown_fields)]
 struct RawTableMappings {
     #[serde(default)]
     table: SectionList,
@@ -175,7 +171,7 @@ impl ConfiguredTableMappings {
         // A plain copy infers no delete, and the search would take long among many topics.
         let is_plain = section.when.is_empty()
             && section.newer.is_none()
-            && section.config.key_from.is_none()
+            && section.key_from.is_none()
             && section.columns.is_empty()
             && self.list_of(topic).len() == 1;
         if !section.is_copy() || is_plain {

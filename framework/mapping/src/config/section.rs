@@ -1,4 +1,4 @@
-//! One table mapping after validation, and its conversions from and to [`TableConfig`].
+//! One table mapping after validation.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,6 @@ use serde::Deserialize;
 use super::events::ChangeEventOptions;
 use super::exclusions::Exclusions;
 use super::raw_section::RawSection;
-use super::table_config::{ColumnConfig, TableConfig, TombstoneAction, UnknownFields};
 use super::{ColumnOptions, RecordFilter};
 use crate::config::naming::FieldNaming;
 use crate::config::router::RegexRouter;
@@ -19,18 +18,32 @@ use crate::decode::text::TextFormat;
 use crate::dialect::mode::Mode;
 use crate::value::{ValueInterpretation, Zone};
 
-/// One table mapping, which says where some records of a topic go and how they are written. It has the
-/// options of [`TableConfig`] and those that only a configuration file can set.
+/// One table mapping, which says where some records of a topic go and how they are written.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(try_from = "RawSection")]
 pub struct TableMappingSection {
-    /// The options that `TableConfig` has, with implied defaults filled in. Its `columns` is empty.
-    pub(crate) config: TableConfig,
-    pub(crate) columns: BTreeMap<String, Located<ColumnOptions>>,
+    /// The template of the table's name, `${topic}` by default.
+    pub(crate) table: Option<String>,
     pub(crate) write_mode: WriteMode,
+    /// How the rows of `write_mode` are written.
+    pub(crate) mode: Mode,
+    /// The key columns. With `upsert` and `update`, an empty list stands for the table's primary key.
+    pub(crate) key: Vec<String>,
+    /// Where the key columns come from, unless `columns` says otherwise.
+    pub(crate) key_from: Option<KeyFrom>,
+    /// The unique indexes, other than the key, that are allowed to conflict with a row.
+    pub(crate) accept_unique_indexes: Vec<String>,
+    /// What to do with a tombstone. If this is not set, a tombstone is a bad record.
+    pub(crate) delete: Option<TombstoneAction>,
+    /// The time zone of timestamps that have none.
+    pub(crate) zone: Option<String>,
+    /// Whether fields are written to the columns with the same name.
+    pub(crate) by_name: Option<bool>,
+    pub(crate) columns: BTreeMap<String, Located<ColumnOptions>>,
+    pub(crate) unknown_fields: UnknownFields,
     /// Whether `unknown_fields` is set explicitly, in which case it also applies to nested fields.
     pub(crate) unknown_fields_is_set: bool,
-    /// Whether `unknown_fields = "merge:..."` is set. `config` has the column.
+    /// Whether `unknown_fields = "merge:..."` is set. `unknown_fields` has the column.
     pub(crate) merges_unknown_fields: bool,
     pub(crate) is_debezium: bool,
     pub(crate) text: Option<TextFormat>,
@@ -106,8 +119,6 @@ pub struct TableMappingSection {
     pub(crate) routers: Vec<RegexRouter>,
     /// `ignore_key_fields`, as paths within the record key.
     pub(crate) ignored_key_fields: Vec<Vec<String>>,
-    /// Whether a program has built this from a [`TableConfig`], which lacks the options that settle a doubt.
-    pub(crate) is_table_config: bool,
     /// The first pattern in the sink's `topics` that matches the topic of this section.
     pub(crate) pattern: Option<Pattern>,
 }
@@ -123,6 +134,37 @@ pub(crate) enum WriteMode {
     InsertIgnore,
     Replace,
     Skip,
+}
+
+/// The values of the option `key_from`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum KeyFrom {
+    /// The record's key, which is an object, or a scalar if there is only one key column.
+    Key,
+    /// Fields of the record's value.
+    Value,
+}
+
+/// What to do with a tombstone, which is a record without a value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum TombstoneAction {
+    /// The tombstone is skipped, and counted as such.
+    None,
+    /// The row with the tombstone's key is deleted.
+    Tombstone,
+}
+
+/// What to do with a field that has no column.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum UnknownFields {
+    /// The record is a bad record, and the error names the field.
+    #[default]
+    Error,
+    /// The field is ignored.
+    Ignore,
+    /// All such fields of a record go into this JSON column, as one object.
+    Column(String),
 }
 
 /// The values of the option `null_rows`.
@@ -152,12 +194,12 @@ pub(crate) enum TruncateAction {
 impl TableMappingSection {
     /// Returns the write mode. It is `Insert` for `mode = "replace"`.
     pub fn mode(&self) -> Mode {
-        self.config.mode
+        self.mode
     }
 
     /// Returns the key columns. The slice is empty if the option `key` is not set.
     pub fn key(&self) -> &[String] {
-        &self.config.key
+        &self.key
     }
 
     /// Returns whether the table is only compared, so that the role need not be able to write it.
@@ -180,18 +222,18 @@ impl TableMappingSection {
 
     /// Returns whether this mapping can delete rows from its table.
     pub fn deletes(&self) -> bool {
-        let by_key = self.config.mode.folds() && self.has_deleting_records() && self.soft.is_none();
+        let by_key = self.mode.folds() && self.has_deleting_records() && self.soft.is_none();
         by_key || self.write_mode == WriteMode::Replace || self.truncate == Some(TruncateAction::Apply)
     }
 
     /// Returns whether some records delete their row, or mark it as deleted.
     pub(crate) fn has_deleting_records(&self) -> bool {
-        self.config.delete == Some(TombstoneAction::Tombstone) || self.deletes_by_value()
+        self.delete == Some(TombstoneAction::Tombstone) || self.deletes_by_value()
     }
 
     /// Returns whether `delete = "row:..."` is set, so that each tombstone becomes a row.
     pub(crate) fn writes_tombstones(&self) -> bool {
-        self.soft.is_some() && self.config.delete == Some(TombstoneAction::None)
+        self.soft.is_some() && self.delete == Some(TombstoneAction::None)
     }
 
     /// Returns whether a record with a value can delete its rows, other than as a change event.
@@ -218,12 +260,12 @@ impl TableMappingSection {
     pub(super) fn table_with(&self, topic: &str, pattern: Option<&Pattern>) -> Result<TableName, String> {
         let renamed = &RegexRouter::rename(&self.routers, topic);
         let topic = PlaceholderValues { original: topic, renamed, pattern };
-        topic.expand(self.config.table.as_deref().unwrap_or("${topic}"))
+        topic.expand(self.table.as_deref().unwrap_or("${topic}"))
     }
 
     /// Returns the column in `unknown_fields = "column:..."`.
     pub(crate) fn column_for_unknown_fields(&self) -> Option<&String> {
-        match &self.config.unknown_fields {
+        match &self.unknown_fields {
             UnknownFields::Column(name) => Some(name),
             _ => None,
         }
@@ -231,7 +273,7 @@ impl TableMappingSection {
 
     /// Returns whether a record's unknown fields are merged into those of an existing row.
     pub(crate) fn merges_into_rows(&self) -> bool {
-        self.merges_unknown_fields && matches!(self.config.mode, Mode::Upsert | Mode::Update)
+        self.merges_unknown_fields && matches!(self.mode, Mode::Upsert | Mode::Update)
     }
 
     /// Returns whether a column has the option `as = "json-text"`.
@@ -242,7 +284,7 @@ impl TableMappingSection {
 
     /// Returns each column name that the options mention.
     pub(super) fn named_columns(&self) -> impl Iterator<Item = &str> {
-        let named = self.columns.keys().chain(&self.config.key).chain(self.column_for_unknown_fields());
+        let named = self.columns.keys().chain(&self.key).chain(self.column_for_unknown_fields());
         let soft = self.soft.iter().map(|column| column.value.as_str());
         // `newer` names a column, or the field path that fills it.
         let version = self.newer.iter().filter_map(|newer| newer.value.rsplit('.').next());
@@ -252,13 +294,13 @@ impl TableMappingSection {
 
     /// Replaces each column name that the options mention.
     pub(crate) fn rename_columns(&mut self, rename: impl Fn(&str) -> String) -> Result<(), String> {
-        let rest = match &mut self.config.unknown_fields {
+        let rest = match &mut self.unknown_fields {
             UnknownFields::Column(name) => Some(name),
             _ => None,
         };
         let located = self.soft.iter_mut().chain(&mut self.newer).map(|name| &mut name.value);
         let guessed = self.guessed_numbers.iter_mut().chain(&mut self.guessed_local_times);
-        for name in self.config.key.iter_mut().chain(located).chain(rest).chain(guessed) {
+        for name in self.key.iter_mut().chain(located).chain(rest).chain(guessed) {
             *name = rename(name);
         }
         for (name, keys) in std::mem::take(&mut self.columns) {
@@ -283,8 +325,8 @@ impl TableMappingSection {
         self.creates || self.adds_columns
     }
 
-    /// Returns whether the mapping uses only options that a [`TableConfig`] can express.
-    pub(crate) fn fits_table_config(&self) -> bool {
+    /// Returns whether the mapping uses only options of a simple mapping.
+    pub(crate) fn is_simple(&self) -> bool {
         let more = [
             self.is_debezium,
             self.rows.is_some(),
@@ -305,64 +347,13 @@ impl TableMappingSection {
 
         // An update must set `optional` for its collected fields, and that must not unwrap its envelopes.
         let fits = |(name, column): (&String, &Located<ColumnOptions>)| {
-            let is_required = self.config.mode.folds() && self.column_for_unknown_fields() == Some(name);
-            let optional = column.value.optional.filter(|_| !is_required);
-            ColumnConfig::try_from(ColumnOptions { optional, ..column.value.clone() }).is_ok()
+            let is_required = self.mode.folds() && self.column_for_unknown_fields() == Some(name);
+            let options = &column.value;
+            matches!(options.from.as_slice(), [] | [super::FieldPath::Record(_)])
+                && !(options.add || (options.is_optional() && !is_required))
+                && (options.sql.is_none() && options.time_format.is_none() && options.round.is_none())
+                && (options.timestamp_converter.is_none() && options.conversion.is_none())
         };
         !more.contains(&true) && self.columns.iter().all(fits)
-    }
-}
-
-impl From<&TableConfig> for TableMappingSection {
-    fn from(config: &TableConfig) -> Self {
-        let columns = config
-            .columns
-            .iter()
-            .map(|(name, column)| (name.clone(), Located { value: column.into(), at: None }));
-        let write_mode = match config.mode {
-            Mode::Insert => WriteMode::Insert,
-            Mode::Upsert => WriteMode::Upsert,
-            Mode::Update => WriteMode::Update,
-            Mode::InsertIgnore => WriteMode::InsertIgnore,
-        };
-        let config = TableConfig { columns: BTreeMap::new(), ..config.clone() };
-        Self { config, columns: columns.collect(), write_mode, is_table_config: true, ..Self::default() }
-    }
-}
-
-impl TryFrom<TableMappingSection> for TableConfig {
-    type Error = &'static str;
-
-    fn try_from(section: TableMappingSection) -> Result<Self, Self::Error> {
-        let columns =
-            section.columns.iter().map(|(name, column)| Ok((name.clone(), column.value.clone().try_into()?)));
-        let columns = columns.collect::<Result<_, Self::Error>>()?;
-
-        if section.rounds || section.removes_null_characters || section.convert_like.is_some() {
-            return Err("this connector does not support null_characters, round or convert_like");
-        }
-        if !(section.guessed_numbers.is_empty() && section.guessed_local_times.is_empty()) {
-            return Err("this connector does not support guessed_numbers or guessed_local_times");
-        }
-        if section.merges_into_rows() {
-            return Err("this connector does not support unknown_fields = \"merge:...\"");
-        }
-        if section.unwraps_value.or(section.unwraps_key).is_some() {
-            return Err("this connector does not support unwrap_value or unwrap_key");
-        }
-
-        let has_lists = !(section.ignored_key_fields.is_empty()
-            && section.excluded.is_empty()
-            && section.routers.is_empty());
-        if !section.fits_table_config() || section.naming != FieldNaming::Exact || has_lists {
-            return Err(
-                "this connector does not support format, rows, flatten, when, delete_when, times, newer, \
-                 sql, create, names, ignore_key_fields, non_finite, optional, exclude, rename_topic, \
-                 unknown_fields = \"add\", soft deletes or mode = \"skip\". Its author can add most of them with \
-                 plan::TopicMappings::compile",
-            );
-        }
-
-        Ok(Self { columns, ..section.config })
     }
 }

@@ -4,10 +4,8 @@ use std::sync::Arc;
 
 use oncesink_engine::{Diagnostic, Reason, Record, Severity, command_hints};
 
-use crate::config::FieldPath;
-use crate::config::TableMappingSection;
-use crate::config::table_config::{TableConfig, UnknownFields};
 use crate::config::template::TableName;
+use crate::config::{FieldPath, TableMappingSection, UnknownFields};
 use crate::convert::options::ValueConversion;
 use crate::declared::{DeclaredTable, TableFactory};
 use crate::decode::arena::RecordArena;
@@ -27,15 +25,14 @@ impl<T: Table> TableFactory<T> {
         section: TableMappingSection,
         name: TableName,
     ) -> Result<TableRoute<T>, String> {
-        let TableConfig { delete, zone, unknown_fields, .. } = section.config.clone();
+        let TableMappingSection { delete, zone, unknown_fields, rows, .. } = section.clone();
         let unknown_fields =
             Some(unknown_fields).filter(|word| *word == UnknownFields::Ignore).unwrap_or_default();
-        let config = TableConfig { delete, zone, unknown_fields, ..TableConfig::default() };
         let bare =
-            TableMappingSection { config, rows: section.rows.clone(), ..TableMappingSection::default() };
+            TableMappingSection { delete, zone, unknown_fields, rows, ..TableMappingSection::default() };
 
         let mut mapping = Mapping::of(bare, Arc::new((self.table)(&DeclaredTable::named(&name))))?;
-        (mapping.mode, mapping.section) = (section.config.mode, section.clone());
+        (mapping.mode, mapping.section) = (section.mode, section.clone());
         mapping.reads_key = mapping.mode != Mode::Insert || mapping.replaces();
         if section.writes_tombstones() {
             mapping.tombstones = TombstonePolicy::Write;

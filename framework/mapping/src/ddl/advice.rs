@@ -250,7 +250,7 @@ impl<T: Table> RowStep<'_, '_, T> {
         let mapping = self.mapping;
         let converter = &mapping.converters[index];
         let name = &mapping.table.columns()[index].name;
-        let zone = mapping.section.config.zone.as_deref().unwrap_or("UTC");
+        let zone = mapping.section.zone.as_deref().unwrap_or("UTC");
 
         let configured_unit =
             converter.form.unit().or(converter.unit(raw, ValueProducerKind::Generic).ok().flatten());

@@ -61,9 +61,8 @@ impl<'s> ColumnTypeEvidence<'s> {
     pub(super) fn table(&self) -> Result<TableLayout, String> {
         let mut section = self.section.clone();
         section.rename_columns(|name| self.section.naming.column_name(name))?;
-        let config = &section.config;
         let (key, own) = (self.key()?, self.field_columns(&|_| false)?);
-        let by_name = own.iter().filter(|_| config.by_name != Some(false)).map(|column| &column.name);
+        let by_name = own.iter().filter(|_| section.by_name != Some(false)).map(|column| &column.name);
         let soft = section.soft.as_ref().map(|name| &name.value);
         let rest = section.column_for_unknown_fields();
         let configured = section.columns.keys().filter(|name| rest != Some(*name));
@@ -119,7 +118,7 @@ impl<'s> ColumnTypeEvidence<'s> {
         let is_change = ["before", "after", "op"]
             .iter()
             .all(|wanted| top.iter().any(|(name, _)| name == wanted) && !there(wanted));
-        if is_change && !self.section.is_debezium && self.section.config.by_name != Some(false) {
+        if is_change && !self.section.is_debezium && self.section.by_name != Some(false) {
             return Err("this is a Debezium change event; set format = \"debezium\"".to_owned());
         }
 
@@ -218,9 +217,9 @@ impl<'s> ColumnTypeEvidence<'s> {
     }
 
     fn key(&self) -> Result<Vec<String>, String> {
-        let config = &self.section.config;
-        if config.mode == Mode::Insert || !config.key.is_empty() {
-            return Ok(config.key.iter().map(|name| self.section.naming.column_name(name)).collect());
+        let section = &self.section;
+        if section.mode == Mode::Insert || !section.key.is_empty() {
+            return Ok(section.key.iter().map(|name| section.naming.column_name(name)).collect());
         }
         let key: Vec<String> = self
             .fields(&self.keys)

@@ -302,7 +302,7 @@ impl<T: Table> PlannedTables<T> {
         let section = &mapping.section;
         let needs_columns = mapping.unknown == UnknownFieldPolicy::Error
             && !section.adds_columns
-            && section.config.by_name != Some(false);
+            && section.by_name != Some(false);
         let mut rejected = RejectedFields::default();
         let mut router = RecordRouter::new(routes, arena);
         let mut row = RowBuilder::new(mapping, arena);

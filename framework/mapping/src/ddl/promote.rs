@@ -230,7 +230,7 @@ fn new_column_name<T: Table>(
     };
 
     match collecting.joined_name(path).filter(is_free) {
-        Some(field) if section.config.by_name != Some(false) && !is_outside_row => Ok(section.naming.column_name(&field)),
+        Some(field) if section.by_name != Some(false) && !is_outside_row => Ok(section.naming.column_name(&field)),
         _ => Err("it cannot be matched to a new column by its name; add a column, map the field to it in columns, \
                   and repeat this command".to_owned()),
     }

@@ -11,10 +11,9 @@ use crate::table::column::Table;
 impl<T: Table> Mapping<T> {
     /// Sets `exact_columns` and `keys_with_times`. The converters and the merge rules must be complete.
     pub(super) fn choose_exact_columns(&mut self) {
-        // Totals merge keys on purpose, an imported sink must write what its predecessor wrote, and a
-        // `TableConfig` has no option that accepts the loss.
+        // Totals merge keys on purpose, and an imported sink must write what its predecessor wrote.
         let section = &self.section;
-        if !self.merge.sums.is_empty() || section.convert_like.is_some() || section.is_table_config {
+        if !self.merge.sums.is_empty() || section.convert_like.is_some() {
             return;
         }
 
@@ -100,7 +99,7 @@ impl<T: Table> Mapping<T> {
 
         for (index, (column, converter)) in self.table.columns().iter().zip(&self.converters).enumerate() {
             let is_double = converter.class == Class::Float && !converter.detail.is_single;
-            let may_round = converter.rounds || section.convert_like.is_some() || section.is_table_config;
+            let may_round = converter.rounds || section.convert_like.is_some();
             if is_double && !may_round && self.sources[index].is_some() {
                 self.doubles.push(index);
             }
@@ -129,7 +128,7 @@ impl<T: Table> Mapping<T> {
         let name = &self.table.columns()[column].name;
 
         let is_marked = if converter.class == Class::WallTime {
-            section.guessed_local_times.contains(name) && section.config.zone.is_none()
+            section.guessed_local_times.contains(name) && section.zone.is_none()
         } else {
             converter.is_number() && section.guessed_numbers.contains(name)
         };

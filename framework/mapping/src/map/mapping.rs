@@ -17,8 +17,7 @@ use super::source::ColumnSource;
 use super::surroundings::Surroundings;
 use super::time_zone::ZoneCheck;
 use crate::config::exclusions::Exclusions;
-use crate::config::table_config::{TableConfig, TombstoneAction, UnknownFields};
-use crate::config::{FieldPath, TableMappingSection, WriteMode};
+use crate::config::{FieldPath, TableMappingSection, TombstoneAction, UnknownFields, WriteMode};
 use crate::convert::ColumnConverter;
 use crate::decode::document::Document;
 use crate::dialect::SqlDialect;
@@ -153,18 +152,10 @@ pub(crate) enum TombstonePolicy {
 
 impl<T: Table> Mapping<T> {
     /// Compiles the options of a table mapping against a table.
-    ///
-    /// # Errors
-    /// Returns a message that says which option does not fit the table, and how to fix it.
-    pub fn compile(config: &TableConfig, table: Arc<T>) -> Result<Self, String> {
-        Self::of(config.into(), table)
-    }
-
-    /// Like [`Mapping::compile`], but with all options that a configuration file can have.
     /// [`TopicMappings::compile`](crate::plan::TopicMappings::compile) does this for all mappings of a sink.
     ///
     /// # Errors
-    /// Fails like [`Mapping::compile`].
+    /// Returns a message that says which option does not fit the table, and how to fix it.
     pub fn of(mut section: TableMappingSection, table: Arc<T>) -> Result<Self, String> {
         if let Some((name, keys)) = section.columns.iter().find(|(_, keys)| keys.value.sql.is_some()) {
             return Err(keys.mistake(&format!("columns.{name}: {}", crate::config::UNSUPPORTED_EXPRESSION)));
@@ -175,9 +166,9 @@ impl<T: Table> Mapping<T> {
         section.rename_columns(|name| {
             naming.resolve(name, table.columns().iter().map(|column| column.name.as_str())).to_owned()
         })?;
-        let infers_key = section.config.key.is_empty() && section.config.mode.folds();
+        let infers_key = section.key.is_empty() && section.mode.folds();
         if infers_key {
-            section.config.key = primary_key(&*table, &section)?;
+            section.key = primary_key(&*table, &section)?;
         }
         let key = checked_key_columns(&section, &*table)?;
 
@@ -226,13 +217,12 @@ impl<T: Table> Mapping<T> {
         table: Arc<T>,
         key: Vec<usize>,
     ) -> Result<Self, String> {
-        let config = &section.config;
-        let unknown = match &config.unknown_fields {
+        let unknown = match &section.unknown_fields {
             UnknownFields::Error => UnknownFieldPolicy::Error,
             UnknownFields::Ignore => UnknownFieldPolicy::Ignore,
             UnknownFields::Column(name) => UnknownFieldPolicy::Column(extra_column(&*table, name, section)?),
         };
-        let zone = config.zone.as_deref().map(Zone::find).transpose()?;
+        let zone = section.zone.as_deref().map(Zone::find).transpose()?;
         let columns = table.columns().len();
         let converter = |column| {
             let form = ColumnReadOptions { reading: None, zone: zone.clone() };
@@ -244,15 +234,15 @@ impl<T: Table> Mapping<T> {
         };
 
         Ok(Self {
-            mode: config.mode,
-            overwrites: config.mode.folds() || section.write_mode == WriteMode::Replace,
+            mode: section.mode,
+            overwrites: section.mode.folds() || section.write_mode == WriteMode::Replace,
             key,
             infers_key: false,
             replaced_key: OnceLock::new(),
             can_find_rows: table.dialect().is_some(),
             surroundings: Surroundings::new(section.other_topic.clone()),
             unknown,
-            tombstones: match config.delete {
+            tombstones: match section.delete {
                 _ if section.writes_tombstones() => TombstonePolicy::Write,
                 None => TombstonePolicy::Bad,
                 Some(TombstoneAction::None) => TombstonePolicy::Skip,
@@ -292,7 +282,7 @@ impl<T: Table> Mapping<T> {
             lists_partly_read: false,
             flattens_alone: false,
             checks_nested_fields: section.unknown_fields_is_set
-                || config.unknown_fields != UnknownFields::Error,
+                || section.unknown_fields != UnknownFields::Error,
             key_fields_in_value: Vec::new(),
             unlisted_csv_fields: Vec::new(),
             absent: None,
@@ -426,25 +416,24 @@ impl<T: Table> Mapping<T> {
 
 /// Returns the indices of the key columns, after checking that the table can be written by them in this mode.
 fn checked_key_columns<T: Table>(section: &TableMappingSection, table: &T) -> Result<Vec<usize>, String> {
-    let config = &section.config;
-    let key = config.key.iter().map(|name| column_of(table, "key", name)).collect::<Result<Vec<_>, _>>()?;
-    if let Some(double) = config
+    let key = section.key.iter().map(|name| column_of(table, "key", name)).collect::<Result<Vec<_>, _>>()?;
+    if let Some(double) = section
         .key
         .iter()
         .enumerate()
-        .find(|(nth, name)| config.key.iter().take(*nth).any(|before| before == *name))
+        .find(|(nth, name)| section.key.iter().take(*nth).any(|before| before == *name))
     {
         return Err(format!("key lists column {:?} twice", double.1));
     }
 
     if let Some(dialect) = table.dialect() {
-        capability::check(dialect, config.mode, &required_capabilities(section))?;
+        capability::check(dialect, section.mode, &required_capabilities(section))?;
         key.iter().try_for_each(|index| check_key_column(table, dialect, *index))?;
     }
     if !key.is_empty() && section.write_mode != WriteMode::Replace {
         table.check_key(&key)?;
     }
-    table.check_accepted(config.mode, &key, &config.accept_unique_indexes)?;
+    table.check_accepted(section.mode, &key, &section.accept_unique_indexes)?;
     Ok(key)
 }
 
@@ -473,12 +462,11 @@ pub(crate) fn refuse_options(options: &[(&str, bool)]) -> Result<(), String> {
 
 /// Returns the capabilities that the options require of the database.
 fn required_capabilities(section: &TableMappingSection) -> Vec<OptionalFeature> {
-    let config = &section.config;
     [
         (section.has_deleting_records(), OptionalFeature::Tombstone),
-        (!config.accept_unique_indexes.is_empty(), OptionalFeature::AcceptUniqueIndexes),
-        (matches!(config.unknown_fields, UnknownFields::Column(_)), OptionalFeature::ExtraColumn),
-        (config.zone.is_some(), OptionalFeature::Zone),
+        (!section.accept_unique_indexes.is_empty(), OptionalFeature::AcceptUniqueIndexes),
+        (matches!(section.unknown_fields, UnknownFields::Column(_)), OptionalFeature::ExtraColumn),
+        (section.zone.is_some(), OptionalFeature::Zone),
     ]
     .into_iter()
     .filter_map(|(asked, choice)| asked.then_some(choice))
@@ -519,7 +507,7 @@ fn primary_key<T: Table>(table: &T, section: &TableMappingSection) -> Result<Vec
     let history = if section.is_debezium { "; mode = \"insert\" keeps every change as a row" } else { "" };
     Err(format!(
         "mode = {:?} needs the key columns, and table {} has no primary key; give it one, or write for instance key = [\"id\"]{history}",
-        section.config.mode.name(),
+        section.mode.name(),
         table.display()
     ))
 }

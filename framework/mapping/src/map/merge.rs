@@ -42,7 +42,7 @@ pub struct MergeRules {
 
 impl MergeRules {
     pub(crate) fn from_mapping<T: Table>(mapping: &Mapping<T>) -> Result<Self, String> {
-        let accepted_indexes = mapping.section.config.accept_unique_indexes.clone();
+        let accepted_indexes = mapping.section.accept_unique_indexes.clone();
         let mut merge = Self { accepted_indexes, fields: mapping.merged_column()?, ..Self::default() };
 
         for (name, keys) in mapping.section.columns.iter().filter(|(_, keys)| keys.value.add) {

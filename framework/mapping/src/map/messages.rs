@@ -11,9 +11,9 @@ use oncesink_engine::{Diagnostic, command_hints};
 use super::mapping::Mapping;
 use super::projection::{UnmappedFieldPart, UnmappedFields, paths};
 use super::source::ColumnSource;
+use crate::config::UnknownFields;
 use crate::config::naming::FieldNaming;
 use crate::config::quoting::toml_key;
-use crate::config::table_config::UnknownFields;
 use crate::decode::debezium::DELETED;
 use crate::decode::json;
 use crate::table::column::Table;
@@ -76,7 +76,7 @@ pub(crate) fn without_column<T: Table>(
         return message + &explanation;
     }
 
-    if mapping.section.config.by_name == Some(false) {
+    if mapping.section.by_name == Some(false) {
         return message
             + " (map it in columns; the option unknown_fields can also keep or ignore all such fields)";
     }
@@ -96,7 +96,7 @@ pub(crate) fn flattened_column<'m, T: Table>(
 ) -> Option<&'m str> {
     let section = &mapping.section;
     let UnmappedFieldPart::Whole(raw) = rest else { return None };
-    if section.flatten.is_some() || section.config.by_name == Some(false) {
+    if section.flatten.is_some() || section.by_name == Some(false) {
         return None;
     }
 
@@ -158,7 +158,7 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
     } else if section.soft.as_ref().is_some_and(|soft| soft.value == column) {
         Some("the option delete".to_owned())
     } else {
-        matches!(&section.config.unknown_fields, UnknownFields::Column(rest) if rest == column)
+        matches!(&section.unknown_fields, UnknownFields::Column(rest) if rest == column)
             .then(|| "the option unknown_fields".to_owned())
     };
 
@@ -181,7 +181,7 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
         }
         // No field path can be suggested, because a dot may be part of a name or separate two names.
         None if place.contains(['.', '"']) => format!(" (it has {columns})"),
-        None if section.config.by_name == Some(false) => {
+        None if section.by_name == Some(false) => {
             format!(" (it has {columns}, but by_name is false: write {entry})")
         }
         None if section.naming.matches(place, column) => {

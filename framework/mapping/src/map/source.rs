@@ -7,8 +7,7 @@ use super::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy, column_of};
 use super::matcher::NameMatcher;
 use super::projection::Projection;
 use crate::config::naming::FieldNaming;
-use crate::config::table_config::KeyFrom;
-use crate::config::{ColumnOptions, FieldPath, NullRowsAction, RecordFilter, TableMappingSection};
+use crate::config::{ColumnOptions, FieldPath, KeyFrom, NullRowsAction, RecordFilter, TableMappingSection};
 use crate::convert::options::ValueConversion;
 use crate::decode::debezium::DELETED;
 use crate::dialect::capability::Class;
@@ -93,8 +92,8 @@ impl<T: Table> Mapping<T> {
             .as_ref()
             .map(|name| self.soft_column(&name.value).map_err(|error| name.mistake(&error)))
             .transpose()?;
-        let from_key = section.config.key_from.unwrap_or(KeyFrom::Key) == KeyFrom::Key;
-        let by_name = section.config.by_name != Some(false);
+        let from_key = section.key_from.unwrap_or(KeyFrom::Key) == KeyFrom::Key;
+        let by_name = section.by_name != Some(false);
         let alone =
             self.key.iter().filter(|index| !written.get(index).is_some_and(|keys| keys.has_source())).count()
                 == 1;
@@ -535,9 +534,7 @@ impl<T: Table> Mapping<T> {
                 ));
             }
         }
-        if self.mode == Mode::Insert
-            && self.section.config.by_name == Some(false)
-            && self.section.columns.is_empty()
+        if self.mode == Mode::Insert && self.section.by_name == Some(false) && self.section.columns.is_empty()
         {
             return Err("by_name = false and no columns: nothing would be written".to_owned());
         }

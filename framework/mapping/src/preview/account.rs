@@ -247,7 +247,7 @@ impl<'r> TopicSample<'r> {
 /// Returns whether a mapping has a field path, or an advanced option such as `when` or `rows`. Either may
 /// apply to so few records that a small sample has none of them.
 fn may_depend_on_rare_records<T: Table>(mapping: &Mapping<T>) -> bool {
-    let has_advanced_options = || !mapping.section.fits_table_config();
+    let has_advanced_options = || !mapping.section.is_simple();
     !mapping.column_paths.is_empty() || has_advanced_options()
 }
 

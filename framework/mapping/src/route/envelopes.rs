@@ -21,7 +21,7 @@ impl<T: Table> TopicRoutes<T> {
     /// Returns the only mapping of the topic, if it is of the kind that can imply a closed envelope.
     fn plain_mapping(&self) -> Option<&Mapping<T>> {
         let [TableRoute::Write(mapping)] = self.sections.as_slice() else { return None };
-        (mapping.section.fits_table_config() && !mapping.is_selection()).then_some(&**mapping)
+        (mapping.section.is_simple() && !mapping.is_selection()).then_some(&**mapping)
     }
 
     /// Returns false if `unwrap_value` is turned off. See [`Self::envelope_choice`] for the other exception.
@@ -63,11 +63,6 @@ impl<T: Table> TopicRoutes<T> {
             Some(mapping) => mapping.bad_record(record, Reason::Ambiguous, message, None),
             None => record.bad_record(Reason::Ambiguous, message),
         }
-    }
-
-    /// Returns whether a mapping could be told what to do with an envelope.
-    pub(super) fn has_envelope_options(&self) -> bool {
-        self.mappings().all(|mapping| !mapping.section.is_table_config)
     }
 
     /// Returns whether a field path names a member of the envelope around the key, or else around the value.

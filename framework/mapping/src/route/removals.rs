@@ -67,7 +67,7 @@ impl<T: Table> RoutedValue<'_, '_, T> {
         let is_missed = |mapping: &&Mapping<T>| {
             let when = &mapping.section.when;
             mapping.overwrites
-                && mapping.section.config.delete.is_none()
+                && mapping.section.delete.is_none()
                 && when.reads_value()
                 && when.fits(self.tested) == Ok(true)
                 && !is_decided_for(&mapping.table)

@@ -84,9 +84,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             fallback_decoder: topic.fallback_decoder(),
             key_decoder: reads_key.then(|| DocumentDecoder::new(topic.unwraps_keys(), arena)),
             // No option changes a key that is only stored as bytes.
-            doubts_key_envelopes: topic.implies_wrapped_keys()
-                && topic.has_envelope_options()
-                && !topic.takes_keys_raw(),
+            doubts_key_envelopes: topic.implies_wrapped_keys() && !topic.takes_keys_raw(),
             takes_keys_raw: topic.takes_keys_raw(),
             splits_values: !topic.mappings().any(needs_whole_array),
             is_debezium: topic.is_debezium(),
@@ -241,9 +239,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         let Some(choice) = &self.envelope_choice else { return };
 
         // No option changes a value that is only stored as bytes.
-        if choice.configure_decoder(value, &mut self.value_decoder)
-            && self.configured_text_decoder.is_none()
-            && self.topic.has_envelope_options()
+        if choice.configure_decoder(value, &mut self.value_decoder) && self.configured_text_decoder.is_none()
         {
             self.doubt.note(|| self.topic.closed_envelope(record, false));
         }

@@ -49,8 +49,7 @@ pub use self::search::{Findings, Search};
 pub use self::shared_upserts::share_upserts;
 pub use self::steps::{Operation, Step, StepRow};
 use crate::batch::encode::TopicMappings;
-use crate::config::TableSinkConfig;
-use crate::config::table_config::Config;
+use crate::config::{ConfiguredTableMappings, TableSinkConfig};
 use crate::origin::{FindRowsByOffset, OffsetKey, ProducedRows, TableWithSourceOffsets};
 use crate::sink::read_tables::TableCache;
 pub use crate::table::behaviour::TableBehaviour;
@@ -58,12 +57,9 @@ use crate::table::column::Table;
 pub use crate::table::insert_triggers::{InsertTriggers, NewRowRules};
 pub use crate::table::trigger::{Trigger, TriggerForms};
 
-/// A sink that writes records as rows of the tables configured for their topics. `C` holds the options. It is
-/// either a [`Config`], which programs build, or
-/// [`ConfiguredTableMappings`](crate::config::ConfiguredTableMappings), which supports everything in a
-/// configuration file.
+/// A sink that writes records as rows of the tables configured for their topics. `C` holds the options.
 #[derive(Debug)]
-pub struct TableSink<D: Database, C = Config> {
+pub struct TableSink<D: Database, C = ConfiguredTableMappings> {
     mappings: TopicMappings<D::Table>,
     /// The table definitions that were read, for reuse when the sink is opened for further topics.
     tables: TableCache<D>,

@@ -121,7 +121,7 @@ impl<T: Table> DestinationTable<T> {
             only_updates: each().all(|mapping| mapping.mode == Mode::Update),
             uses_other_unique_indexes: each().any(|mapping| {
                 (mapping.mode == Mode::InsertIgnore && (mapping.key.is_empty() || ignores_any_conflict))
-                    || !mapping.section.config.accept_unique_indexes.is_empty()
+                    || !mapping.section.accept_unique_indexes.is_empty()
             }),
             follows_kafka_key: each().all(follows_kafka_key),
             last_record_wins: each().all(last_record_wins),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use oncesink::mysql::Mysql;
-use oncesink::plan::Config;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::position::{Interval, StartPolicy};
 use oncesink::postgres::Postgres;
 use oncesink::store::{Claim, Fence, Identity, Starts, Step, Store, TopicIdentity, Wanted};
@@ -72,8 +72,8 @@ async fn transaction<S: Store, K: Sink<S>>(
 }
 
 /// Opens a sink that writes by key.
-async fn open<S: Store, K: Sink<S, Config = Config>>(store: &S) -> (K, S::Session) {
-    let config: Config =
+async fn open<S: Store, K: Sink<S, Config = ConfiguredTableMappings>>(store: &S) -> (K, S::Session) {
+    let config: ConfiguredTableMappings =
         serde_json::from_str(r#"{"table":{"mode":"upsert","key":["id"],"delete":"none"}}"#).unwrap();
     let mut tx = store.begin(store.connect().await.unwrap(), K::STATEMENTS).await.unwrap();
     let sink = K::open(config, &["t".to_owned()], &mut tx).await.unwrap();

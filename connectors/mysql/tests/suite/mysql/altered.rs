@@ -2,7 +2,7 @@
 
 use oncesink::Class;
 use oncesink::mysql::{Mysql, MysqlConfig};
-use oncesink::plan::Config;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::store::Store;
 use oncesink_mysql::Tables;
 use sqlx::AssertSqlSafe;
@@ -61,7 +61,7 @@ async fn temporary_table_of_the_same_name_is_detected_on_mysql() {
     let mut tx = fixture.begin().await;
     oncesink::sqlx::query(AssertSqlSafe(shadow)).execute(tx.sql()).await.unwrap();
 
-    let opened = Tables::open(&Config::default(), &["t".to_owned()], &mut tx).await;
+    let opened = Tables::open(&ConfiguredTableMappings::default(), &["t".to_owned()], &mut tx).await;
     let found = failure(opened.unwrap_err());
     assert_eq!(found.class, Class::Fatal, "{found}");
     assert!(found.message.contains("is hidden by a temporary table"), "{found}");

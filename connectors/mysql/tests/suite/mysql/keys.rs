@@ -1,6 +1,6 @@
 //! Values that the server considers equal are the same key, within a batch and across batches.
 
-use oncesink::plan::Config;
+use oncesink::plan::ConfiguredTableMappings;
 use oncesink::sqlx::Executor;
 use oncesink::{Class, SinkError};
 use oncesink_mysql::Tables;
@@ -83,7 +83,11 @@ const KEYS: &[(&str, [&str; 4], i64)] = &[
 ];
 
 fn reading(sql_type: &str) -> &'static str {
-    if sql_type.contains("binary") { r#","columns":{"id":{"as":"hex"}}"# } else { "" }
+    match sql_type {
+        _ if sql_type.contains("binary") => r#","columns":{"id":{"as":"hex"}}"#,
+        _ if sql_type.contains("time") => r#","columns":{"id":{"round":true}}"#,
+        _ => "",
+    }
 }
 
 #[tokio::test]
@@ -303,7 +307,7 @@ async fn existing_rows_use_up_no_ids_if_a_session_stores_the_id_zero() {
 
     let mut tx = fixture.begin().await;
     tx.sql().execute("SET sql_mode = CONCAT(@@sql_mode, ',NO_AUTO_VALUE_ON_ZERO')").await.unwrap();
-    let config: Config = serde_json::from_str(CONFIG).unwrap();
+    let config: ConfiguredTableMappings = serde_json::from_str(CONFIG).unwrap();
     let sink = Tables::open(&config, &["t".to_owned()], &mut tx).await.unwrap();
 
     sink.write(&mut tx, &batch(&[r#"{"id":0,"ext":0,"n":1}"#])).await.unwrap();

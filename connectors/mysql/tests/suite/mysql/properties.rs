@@ -12,8 +12,11 @@ fn check(stem: &str, table: &str, differs: &str, values: impl Strategy<Value = (
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let (fixture, sink) = runtime.block_on(async {
         let fixture = Fixture::new(stem, table).await;
-        let config =
-            if table.contains("varbinary") { r#"{"table":{"columns":{"v":{"as":"hex"}}}}"# } else { "{}" };
+        let config = match table {
+            _ if table.contains("varbinary") => r#"{"table":{"columns":{"v":{"as":"hex"}}}}"#,
+            _ if table.contains("double") => r#"{"table":{"round":true}}"#,
+            _ => "{}",
+        };
         let sink = fixture.open(config, &["t"]).await.unwrap();
         (fixture, sink)
     });

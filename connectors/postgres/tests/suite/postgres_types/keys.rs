@@ -36,7 +36,11 @@ async fn keys_are_compared_as_the_server_compares_them() {
             ),
         )
         .await;
-        let reading = if sql_type == "bytea" { r#","columns":{"id":{"as":"hex"}}"# } else { "" };
+        let reading = match sql_type {
+            "bytea" => r#","columns":{"id":{"as":"hex"}}"#,
+            "time(0)" => r#","columns":{"id":{"round":true}}"#,
+            _ => "",
+        };
         let config = format!(
             r#"{{"table":{{"mode":"upsert","key":["id"],"key_from":"value","delete":"none"{reading}}}}}"#
         );

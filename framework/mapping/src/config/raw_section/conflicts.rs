@@ -4,8 +4,8 @@ use super::{DeleteOption, RawSection, UnknownFieldsOption};
 use crate::config::FieldPath;
 use crate::config::format::ValueFormat;
 use crate::config::quoting::toml_key;
-use crate::config::table_config::{TombstoneAction, UnknownFields};
 use crate::config::{RecordFilter, TruncateAction, WriteMode};
+use crate::config::{TombstoneAction, UnknownFields};
 use crate::convert::options::EpochUnitOption;
 use oncesink_engine::internal::path::Path;
 

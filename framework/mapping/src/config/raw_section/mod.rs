@@ -1,20 +1,21 @@
 //! Parses the options of one table mapping, and fills in the defaults that they imply.
 
 mod conflicts;
+mod mode_rules;
 
 use std::collections::BTreeMap;
 
 use oncesink_engine::config::Located;
 use serde::Deserialize;
-use serde::de::value::{Error, StrDeserializer};
 
 use super::events::{ChangeEventOptions, DeleteEventAction, FlattenedRecordOption};
 use super::exclusions::Exclusions;
 use super::format::ValueFormat;
 use super::section::SourceCascades;
-use super::table_config::{KeyFrom, TableConfig, TombstoneAction, UnknownFields, rules};
 use super::{ColumnOptions, FieldPath, RecordFilter};
-use super::{NullRowsAction, TableMappingSection, TruncateAction, WriteMode};
+use super::{
+    KeyFrom, NullRowsAction, TableMappingSection, TombstoneAction, TruncateAction, UnknownFields, WriteMode,
+};
 use crate::config::naming::FieldNaming;
 use crate::config::router::RegexRouter;
 use crate::convert::options::{EpochUnitOption, JdbcSink};
@@ -83,13 +84,13 @@ impl TryFrom<String> for UnknownFieldsOption {
     type Error = String;
 
     fn try_from(word: String) -> Result<Self, String> {
-        if let Some(column) = word.strip_prefix("merge:").filter(|column| !column.is_empty()) {
-            return Ok(Self::Merge(column.to_owned()));
-        }
-        match UnknownFields::deserialize(StrDeserializer::<Error>::new(&word)) {
-            Ok(other) => Ok(Self::Other(other)),
-            Err(_) if word == "add" => Ok(Self::Add),
-            Err(_) => Err(format!(
+        match (word.as_str(), word.split_once(':').filter(|(_, column)| !column.is_empty())) {
+            ("add", _) => Ok(Self::Add),
+            ("error", _) => Ok(Self::Other(UnknownFields::Error)),
+            ("ignore", _) => Ok(Self::Other(UnknownFields::Ignore)),
+            (_, Some(("column", column))) => Ok(Self::Other(UnknownFields::Column(column.to_owned()))),
+            (_, Some(("merge", column))) => Ok(Self::Merge(column.to_owned())),
+            _ => Err(format!(
                 "unknown value {word:?}; expected one of: \"error\", \"ignore\", \"add\", \"column:<json \
                  column>\", \"merge:<json column>\""
             )),
@@ -99,7 +100,7 @@ impl TryFrom<String> for UnknownFieldsOption {
 
 /// The options of one table mapping exactly as they are written, before validation.
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields, rename = "TableConfig")]
+#[serde(deny_unknown_fields)]
 pub(super) struct RawSection {
     table: Option<String>,
     mode: Option<WriteMode>,
@@ -284,26 +285,18 @@ impl TryFrom<RawSection> for TableMappingSection {
             add => (UnknownFields::Error, false, add.is_some()),
         };
 
-        let config = TableConfig {
+        let RawSection { columns, when, truncate, times, newer, sql, missing_row, .. } = written;
+        let ignores_missing_row = missing_row == Some(MissingRowOption::Ignore);
+        let section = Self {
             table: written.table,
             mode,
             key: written.key,
-            accept_unique_indexes: written.accept_unique_indexes,
             key_from: written.key_from,
+            accept_unique_indexes: written.accept_unique_indexes,
             delete,
-            unknown_fields,
             zone: written.zone,
             by_name: written.by_name,
-            columns: BTreeMap::new(),
-        };
-        if write_mode != WriteMode::Replace {
-            rules(&config, implied)?;
-        }
-
-        let RawSection { columns, when, truncate, times, newer, sql, missing_row, .. } = written;
-        let ignores_missing_row = missing_row == Some(MissingRowOption::Ignore);
-        Ok(Self {
-            config,
+            unknown_fields,
             columns,
             write_mode,
             unknown_fields_is_set,
@@ -348,9 +341,13 @@ impl TryFrom<RawSection> for TableMappingSection {
             excluded,
             routers: written.rename_topic,
             ignored_key_fields,
-            is_table_config: false,
             pattern: None,
-        })
+        };
+
+        if write_mode != WriteMode::Replace {
+            mode_rules::check(&section, implied)?;
+        }
+        Ok(section)
     }
 }
 

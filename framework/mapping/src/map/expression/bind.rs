@@ -114,8 +114,8 @@ fn refuse_identifying_column<T: Table>(
     table: &T,
 ) -> Result<(), String> {
     let is_it = |name: &String| section.naming.matches(name, &table.columns()[expression.column].name);
-    let uses_primary_key = section.config.key.is_empty() && section.config.mode.folds();
-    let key = if uses_primary_key { table.primary_key() } else { section.config.key.clone() };
+    let uses_primary_key = section.key.is_empty() && section.mode.folds();
+    let key = if uses_primary_key { table.primary_key() } else { section.key.clone() };
     let role = if key.iter().any(is_it) {
         "a key column"
     } else if section.newer.as_ref().is_some_and(|newer| is_it(&newer.value)) {
