@@ -116,11 +116,9 @@ async fn run(kafka: &Kafka, postgres: &Postgres, topic: &str, rows: u64, as_hand
         let consumer = Consumer::postgres(&name, kafka.bootstrap(), schema.url()).state(shared);
         consumer.on_batch(topic, handle).migrate().run_to_end().await.unwrap();
     } else {
-        let settings = SinkSettings {
-            writers: 1,
-            until_end: true,
-            ..SinkSettings::of(&name, kafka.bootstrap(), &[topic])
-        };
+        let mut settings = SinkSettings::of(&name, kafka.bootstrap(), &[topic]);
+        settings.writers = 1;
+        settings.until_end = true;
         let store =
             oncesink::postgres::Postgres::new(PostgresConfig::new(schema.url()), &settings.group).unwrap();
         store.apply(None).await.unwrap();

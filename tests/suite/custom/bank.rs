@@ -206,13 +206,12 @@ impl<P: BankDatabase> Bank<P> {
 
 impl Bank {
     pub(super) fn settings(&self) -> SinkSettings {
-        SinkSettings {
-            group: self.topic.as_str().into(),
-            on_bad_record: OnBadRecord::DeadLetter,
-            foreign_key_wait: Duration::ZERO,
-            until_end: true,
-            ..SinkSettings::of("ledger", &self.pipeline.brokers, &[&self.topic])
-        }
+        let mut settings = SinkSettings::of("ledger", &self.pipeline.brokers, &[&self.topic]);
+        settings.group = self.topic.as_str().into();
+        settings.on_bad_record = OnBadRecord::DeadLetter;
+        settings.foreign_key_wait = Duration::ZERO;
+        settings.until_end = true;
+        settings
     }
 
     /// The sink has the same target as the pipeline's built-in sink.

@@ -1,6 +1,5 @@
 //! What a program learns about the sinks that it embeds.
 
-use oncesink::SinkSettings;
 use oncesink::metrics::LiveMetricsSource;
 use oncesink::sqlx::Executor;
 use oncesink_test_support::eventually_within;
@@ -12,7 +11,9 @@ use crate::harness::{Sqlite, TIMEOUT};
 async fn a_sink_whose_future_is_dropped_is_not_ready_and_releases_its_partitions() {
     let bank = <Bank>::new(1, 100).await;
     bank.send([(1, 0, 1)]).await;
-    let task = bank.task(SinkSettings { until_end: false, ..bank.settings() }, None);
+    let mut settings = bank.settings();
+    settings.until_end = false;
+    let task = bank.task(settings, None);
     let live = task.live();
     let running = tokio::spawn(oncesink::run(vec![task], std::future::pending()));
     bank.pipeline.wait_for_rows_in("payments", 1).await;

@@ -1,7 +1,5 @@
 //! The offsets and dead letters of a custom sink belong to its name and its connector.
 
-use oncesink::SinkSettings;
-
 use super::bank::{Bank, in_time, pay};
 use crate::harness::{TIMEOUT, TestDatabase, command_output};
 
@@ -10,12 +8,14 @@ async fn a_renamed_sink_is_refused() {
     let bank = <Bank>::new(1, 100).await;
     bank.send([(1, 0, 10)]).await;
     bank.run_sink(bank.settings()).await.unwrap();
-    let renamed =
-        SinkSettings { name: "renamed".into(), group: format!("{}_2", bank.topic).into(), ..bank.settings() };
+    let mut renamed = bank.settings();
+    renamed.name = "renamed".into();
+    renamed.group = format!("{}_2", bank.topic).into();
     let refusal = bank.run_sink(renamed.clone()).await.unwrap_err().message;
     assert!(refusal.contains(&format!("group {:?} already writes", bank.topic)), "{refusal}");
     assert_eq!(bank.calls(), 1);
-    bank.run_sink(SinkSettings { into_rows: true, ..renamed }).await.unwrap();
+    renamed.into_rows = true;
+    bank.run_sink(renamed).await.unwrap();
     assert_eq!(bank.dead_letters().await, ["0 unique"]);
 }
 

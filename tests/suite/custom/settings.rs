@@ -3,16 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use oncesink::SinkTask;
 use oncesink::postgres::{Postgres, PostgresConfig};
 use oncesink::sqlx::{self, PgConnection};
-use oncesink::{SinkSettings, SinkTask};
 
 use super::bank::{Bank, PaymentSink, in_time, pay, run};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn invalid_settings_are_refused_without_showing_a_password() {
     let bank = <Bank>::new(1, 100).await;
-    let mut settings = SinkSettings { writers: 0, timeout: Duration::ZERO, ..bank.settings() };
+    let mut settings = bank.settings();
+    settings.writers = 0;
+    settings.timeout = Duration::ZERO;
     settings.batch.rows = 0;
     for (key, value) in [
         ("sasl.pasword", "hunter2"),
@@ -35,7 +37,10 @@ async fn invalid_settings_are_refused_without_showing_a_password() {
         assert!(refusal.contains(expected), "{expected}: {refusal}");
     }
     assert!(!refusal.contains("hunter2"), "{refusal}");
-    let refusal = bank.run_sink(SinkSettings { memory: 1 << 20, ..bank.settings() }).await.unwrap_err();
+
+    let mut settings = bank.settings();
+    settings.memory = 1 << 20;
+    let refusal = bank.run_sink(settings).await.unwrap_err();
     assert!(refusal.message.contains("too small for 2 writers"), "{refusal}");
 }
 
@@ -60,7 +65,8 @@ async fn a_store_of_another_group_is_refused() {
 async fn the_timeout_of_the_settings_becomes_the_statement_timeout() {
     let bank = <Bank>::new(1, 100).await;
     bank.send([(1, 0, 1)]).await;
-    let settings = SinkSettings { timeout: Duration::from_secs(120), ..bank.settings() };
+    let mut settings = bank.settings();
+    settings.timeout = Duration::from_secs(120);
     let note = "CREATE TABLE seen AS SELECT current_setting('statement_timeout') AS timeout";
     run(bank.task(settings, Some(note))).await.unwrap();
     assert_eq!(bank.pipeline.schema.value::<String>("SELECT timeout FROM seen").await, "2min");

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use oncesink::SinkSettings;
-
 use super::bank::{Bank, run};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -39,7 +37,8 @@ async fn a_slow_sink_gets_transactions_that_end_within_the_timeout() {
     let bank = <Bank>::new(1, 1_000).await;
     // One transaction would take 6.5 seconds, and a write may take 4.
     bank.send((0..130).map(|id| (id, 0, 1))).await;
-    let settings = SinkSettings { timeout: Duration::from_secs(4), ..bank.settings() };
+    let mut settings = bank.settings();
+    settings.timeout = Duration::from_secs(4);
     run(bank.task(settings, Some("SELECT pg_sleep(0.05)"))).await.unwrap();
     assert_eq!((bank.payments().await, bank.calls()), (130, 130));
 }

@@ -100,7 +100,7 @@ pub(super) fn read(
     sink.mirror_offsets = false;
     // Lingering would not help, because the publisher waits for each ledger record before it writes the next.
     sink.batch.linger = Duration::ZERO;
-    sink.options.batch_interval = Duration::ZERO;
+    sink.batch_interval = Duration::ZERO;
     Some(sink)
 }
 

@@ -201,7 +201,7 @@ fn defaults(mut reference: Dict, config: &Config) -> Dict {
         keys.insert("writers".to_owned(), i64::try_from(sink.writers).unwrap_or(i64::MAX).into());
         if let Some(figment::value::Value::Dict(_, batch)) = keys.get_mut("batch") {
             batch.insert("bytes".to_owned(), show_bytes(sink.batch.bytes).into());
-            batch.insert("interval".to_owned(), show_duration(sink.options.batch_interval).into());
+            batch.insert("interval".to_owned(), show_duration(sink.batch_interval).into());
             batch.insert("linger".to_owned(), show_duration(sink.batch.linger).into());
         }
         if sink.target.cluster().is_some() {

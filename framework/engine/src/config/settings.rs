@@ -16,35 +16,11 @@ use crate::model::store::controls::DeadLetterRangeSource;
 /// while it runs, but the client's limits are set only once.
 const MATCHES_EXPECTED: usize = 16;
 
-/// The options that no public struct has a field for. A new option becomes a field here, because a new field
-/// of [`SinkSettings`] would break its struct literals.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct SinkOptions {
-    pub(crate) batch_interval: Duration,
-    pub(crate) connections: Option<usize>,
-    /// Whether the sink has `start = "none"`. Its start policy is then `Earliest`, which applies to added
-    /// partitions and to the later matches of a pattern.
-    pub(crate) requires_offsets: bool,
-}
-
-impl SinkOptions {
-    /// Returns the defaults for settings that were made in code.
-    fn defaults(settings: &SinkSettings) -> Self {
-        let has_own_timing = settings.batch.linger != defaults::BATCH_LINGER;
-        Self {
-            batch_interval: if has_own_timing { Duration::ZERO } else { defaults::BATCH_INTERVAL },
-            connections: None,
-            requires_offsets: false,
-        }
-    }
-}
-
 /// Everything that a running sink is configured with.
 #[derive(Clone, Debug)]
 pub(crate) struct SinkConfig {
     /// The options of the public struct. They can be read as if they were fields of this one.
     pub(crate) base: SinkSettings,
-    pub(crate) options: SinkOptions,
     /// Whether the sink takes its memory from the budget of the process.
     pub(crate) shares_memory: bool,
     pub(crate) sets_batch_bytes: bool,
@@ -62,8 +38,10 @@ impl SinkConfig {
     /// Takes every option of a sink's section.
     pub(crate) fn from_section(kafka: &KafkaSection, sink: &SinkSection) -> Self {
         Self {
-            base: SinkSettings::for_store(kafka, sink),
-            options: sink.options.clone(),
+            base: SinkSettings {
+                batch_interval: Some(sink.batch_interval),
+                ..SinkSettings::for_store(kafka, sink)
+            },
             shares_memory: sink.shares_memory(),
             sets_batch_bytes: sink.places.batch_bytes.is_some(),
             bad_records_max: sink.bad_records_max,
@@ -109,7 +87,6 @@ impl From<SinkSettings> for SinkConfig {
     /// Gives the other options their default values.
     fn from(settings: SinkSettings) -> Self {
         Self {
-            options: SinkOptions::defaults(&settings),
             shares_memory: settings.memory == defaults::MEMORY,
             sets_batch_bytes: settings.batch.bytes as u64 != defaults::BATCH_BYTES,
             base: settings,
@@ -144,12 +121,14 @@ impl SinkSettings {
             kafka: kafka.properties.clone(),
             protocol: kafka.protocol,
             start: sink.start,
+            requires_offsets: sink.requires_offsets,
             writers: sink.writers,
             batch: BatchLimits {
                 rows: sink.batch.rows,
                 bytes: usize::try_from(sink.batch.bytes).unwrap_or(usize::MAX),
                 linger: sink.batch.linger,
             },
+            batch_interval: None,
             memory: sink.memory,
             drain: sink.drain,
             timeout: sink.timeout,
@@ -166,6 +145,18 @@ impl SinkSettings {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_program_that_sets_the_linger_time_gets_no_interval_unless_it_sets_one() {
+        let mut settings = SinkSettings::of("s", "127.0.0.1:1", &["t"]);
+        assert_eq!(settings.batch_interval(), defaults::BATCH_INTERVAL);
+
+        settings.batch.linger += Duration::from_millis(1);
+        assert_eq!(settings.batch_interval(), Duration::ZERO);
+
+        settings.batch_interval = Some(Duration::from_millis(7));
+        assert_eq!(settings.batch_interval(), Duration::from_millis(7));
+    }
 
     #[test]
     fn queue_size_is_capped_at_librdkafkas_maximum() {

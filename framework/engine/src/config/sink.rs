@@ -1,8 +1,8 @@
 //! The `[sinks.<name>]` section, which says what a sink reads, and how and where it writes.
 //!
 //! `SinkSection` and `SinkSettings` duplicate most of their fields. Both are converted to the private
-//! `SinkConfig`, which the supervisor uses. To add an option, add a field to `SinkOptions`, which the section
-//! holds too, and a method to `SinkTask`.
+//! `SinkConfig`, which the supervisor uses. To add an option, add a private field to the section and to
+//! `SinkSettings`, and a method to `SinkTask`.
 
 use std::time::Duration;
 
@@ -16,7 +16,6 @@ use super::limits;
 use super::relay::RelaySection;
 use super::schema_files::SchemaFileOptions;
 use super::section::{self, SectionReader};
-use super::settings::SinkOptions;
 use super::target::{self, SinkKind, TargetSection};
 use super::tree::{ConfigNode, ConfigTable, Value};
 use crate::clients::schemas::Schemas;
@@ -91,7 +90,9 @@ pub struct SinkSection {
     pub(crate) tables: ConfigTable,
     /// The other sinks of the configuration that write alike.
     pub(crate) copies: Vec<super::copies::SinkCopy>,
-    pub(crate) options: SinkOptions,
+    pub(crate) batch_interval: Duration,
+    connections: Option<usize>,
+    pub(crate) requires_offsets: bool,
     pub(crate) places: OptionLocations,
     pub(crate) relay: Option<Box<RelaySection>>,
 }
@@ -138,13 +139,13 @@ impl SinkSection {
 
     /// Returns the option `connections`, which limits the connections of the process to the sink's server.
     pub fn connections(&self) -> Option<usize> {
-        self.options.connections
+        self.connections
     }
 
     /// Returns whether the sink has `start = "none"`. See
     /// [`SinkTask::require_offsets`](crate::SinkTask::require_offsets).
     pub fn requires_offsets(&self) -> bool {
-        self.options.requires_offsets
+        self.requires_offsets
     }
 
     /// Returns the name of the top-level table that contains this section, and the name of its database
@@ -292,7 +293,9 @@ pub(crate) fn read(
         tables,
         copies: Vec::new(),
         places: OptionLocations { group: group_at, memory: memory_at, has_memory, batch_bytes: bytes_at },
-        options: SinkOptions { batch_interval, connections, requires_offsets },
+        batch_interval,
+        connections,
+        requires_offsets,
         relay: None,
         schemas,
     })

@@ -16,8 +16,10 @@ use crate::util::secret::Secret;
 
 /// The settings of one sink. They come from the configuration file, or are built by an embedding program.
 ///
-/// Other settings are made on the [`SinkTask`](crate::SinkTask).
+/// Begin with [`SinkSettings::of`], and assign the fields that should differ. Other settings are made on the
+/// [`SinkTask`](crate::SinkTask).
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct SinkSettings {
     /// Returns the sink's name.
     pub name: Arc<str>,
@@ -31,10 +33,15 @@ pub struct SinkSettings {
     pub protocol: GroupProtocol,
     /// Where to start reading a topic that has no stored offsets.
     pub start: StartPolicy,
+    /// Whether the sink has `start = "none"`. Its start policy is then `Earliest`, which applies to added
+    /// partitions and to the later matches of a pattern.
+    pub(crate) requires_offsets: bool,
     /// The number of writers. Each has its own connection and runs one transaction at a time.
     pub writers: usize,
     /// The limits on the size of a batch.
     pub batch: BatchLimits,
+    /// The value of [`Self::batch_interval()`], unless that follows from the linger time.
+    pub(crate) batch_interval: Option<Duration>,
     /// The memory limit in bytes for the records of all partitions that are read but not yet committed.
     /// The sinks of a process that keep the default of 64 MiB share that amount.
     pub memory: u64,
@@ -67,12 +74,14 @@ impl SinkSettings {
             kafka: [("bootstrap.servers".to_owned(), Secret::literal(brokers))].into(),
             protocol: GroupProtocol::default(),
             start: StartPolicy::default(),
+            requires_offsets: false,
             writers: usize::try_from(defaults::WRITERS).unwrap_or(1),
             batch: BatchLimits {
                 rows: usize::try_from(defaults::BATCH_ROWS).unwrap_or(1),
                 bytes: usize::try_from(defaults::BATCH_BYTES).unwrap_or(usize::MAX),
                 linger: defaults::BATCH_LINGER,
             },
+            batch_interval: None,
             memory: defaults::MEMORY,
             drain: defaults::DRAIN,
             timeout: defaults::TIMEOUT,
@@ -83,6 +92,13 @@ impl SinkSettings {
             until_end: false,
             owner: owner().into(),
         }
+    }
+
+    /// Returns the minimum time between two transactions of a writer that are not full. A program that has
+    /// chosen its own linger time gets no interval by default.
+    pub(crate) fn batch_interval(&self) -> Duration {
+        let has_own_timing = self.batch.linger != defaults::BATCH_LINGER;
+        self.batch_interval.unwrap_or(if has_own_timing { Duration::ZERO } else { defaults::BATCH_INTERVAL })
     }
 
     /// Returns the librdkafka properties, with the current values of their secrets.

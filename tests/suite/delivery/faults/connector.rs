@@ -101,15 +101,13 @@ impl Sink<Postgres> for FaultySink {
 
 /// Runs a [`FaultySink`] on the pipeline's topic until the sink ends, and returns the outcome.
 async fn run_sink(pipeline: &TestPipeline, fault: Fault) -> SinkOutcome {
-    let settings = SinkSettings {
-        group: pipeline.topic.as_str().into(),
-        writers: 1,
-        batch: BatchLimits { rows: 1_000, bytes: 1 << 20, linger: Duration::from_millis(5) },
-        memory: 1 << 24,
-        until_end: true,
-        owner: "test".into(),
-        ..SinkSettings::of("faulty", pipeline.kafka.bootstrap(), &[&pipeline.topic])
-    };
+    let mut settings = SinkSettings::of("faulty", pipeline.kafka.bootstrap(), &[&pipeline.topic]);
+    settings.group = pipeline.topic.as_str().into();
+    settings.writers = 1;
+    settings.batch = BatchLimits { rows: 1_000, bytes: 1 << 20, linger: Duration::from_millis(5) };
+    settings.memory = 1 << 24;
+    settings.until_end = true;
+    settings.owner = "test".into();
 
     let store = Postgres::new(PostgresConfig::new(pipeline.url.as_str()), &pipeline.topic).expect("a store");
     let config = Config { fault, table: pipeline.topic.clone() };

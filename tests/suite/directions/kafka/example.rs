@@ -25,10 +25,8 @@ async fn example_writes_the_total_of_each_order() {
     let pipeline = KafkaPipeline::new("k_totals").await;
     pipeline.kafka.produce(&pipeline.input, [1, 2].map(|n| Record::to(0).value(order(n)))).await;
 
-    let settings = SinkSettings {
-        until_end: true,
-        ..SinkSettings::of(&pipeline.input, &pipeline.brokers, &[&pipeline.input])
-    };
+    let mut settings = SinkSettings::of(&pipeline.input, &pipeline.brokers, &[&pipeline.input]);
+    settings.until_end = true;
     let (store, options) =
         (Arc::new(Kafka::new(&settings).unwrap()), format!("topic = '{}'", pipeline.output));
     let task =

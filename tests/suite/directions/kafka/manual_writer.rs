@@ -37,10 +37,8 @@ impl Client {
 impl ManualWriter {
     pub(super) fn new(pipeline: &KafkaPipeline, protocol: GroupProtocol) -> Self {
         let input: Arc<str> = pipeline.input.as_str().into();
-        let settings = SinkSettings {
-            group: Arc::clone(&input),
-            ..SinkSettings::of("hand", &pipeline.brokers, &[&input])
-        };
+        let mut settings = SinkSettings::of("hand", &pipeline.brokers, &[&input]);
+        settings.group = Arc::clone(&input);
         let mut consumer = ConsumerSettings::new(&pipeline.brokers, &input, vec![pipeline.input.clone()]);
         (consumer.protocol, consumer.session_timeout) = (protocol, Duration::from_secs(4));
         Self {

@@ -314,6 +314,6 @@ fn a_configuration_that_sets_linger_is_paced_only_on_request() {
         [("", 100), ("batch.linger = '5 ms'", 0), ("batch = { linger = '5 ms', interval = '30 ms' }", 30)]
     {
         let config = load(&sink(lines), &[]).unwrap();
-        assert_eq!(config.sinks[0].options.batch_interval.as_millis(), milliseconds, "{lines}");
+        assert_eq!(config.sinks[0].batch_interval.as_millis(), milliseconds, "{lines}");
     }
 }

@@ -177,7 +177,7 @@ impl SinkTask {
     /// precedence over [`SinkSettings::start`] and [`start_group`](Self::start_group).
     #[must_use]
     pub fn require_offsets(mut self, require_offsets: bool) -> Self {
-        self.settings.options.requires_offsets = require_offsets;
+        self.settings.base.requires_offsets = require_offsets;
         self
     }
 
@@ -185,8 +185,8 @@ impl SinkTask {
     /// second. The default is 100 ms, or zero if the settings do not have the default linger time.
     #[must_use]
     pub fn batch_interval(mut self, interval: std::time::Duration) -> Self {
-        self.settings.options.batch_interval =
-            interval.min(crate::model::settings::defaults::BATCH_INTERVAL_MAX);
+        self.settings.base.batch_interval =
+            Some(interval.min(crate::model::settings::defaults::BATCH_INTERVAL_MAX));
         self
     }
 

@@ -91,7 +91,7 @@ pub(super) async fn report_missing_topics<S: Store>(
                 Ok(Some(near)) => format!(". Did you mean {near}?"),
                 _ => String::new(),
             };
-            let is_held = settings.options.requires_offsets && recorded.is_none();
+            let is_held = settings.requires_offsets && recorded.is_none();
             let outlook = if is_held { "once reset has given it a position" } else { "from its beginning" };
             format!("does not exist; waiting for it, and it will be read {outlook}{meant}")
         } else if built_in::group_identities(&**store).await?.iter().any(is_foreign) {

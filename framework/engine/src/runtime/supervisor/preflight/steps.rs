@@ -338,7 +338,7 @@ impl StartupChecks<'_> {
         topic_starts: &TopicStarts,
     ) -> Result<(), Failure> {
         let Self { settings, store, monitor, retry, .. } = *self;
-        if settings.options.requires_offsets {
+        if settings.requires_offsets {
             return Ok(());
         }
 

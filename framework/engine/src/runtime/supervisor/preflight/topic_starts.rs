@@ -17,7 +17,7 @@ impl StartupChecks<'_> {
         if held_topics(&starts).is_empty() {
             return Ok(starts);
         }
-        if !settings.options.requires_offsets {
+        if !settings.requires_offsets {
             return Err(Failure::fatal(guard.refusal(&held_topics(&starts), false)));
         }
 

@@ -210,7 +210,7 @@ impl SessionInputs<'_> {
 
         WriterSettings {
             batch,
-            batch_interval: settings.options.batch_interval,
+            batch_interval: settings.batch_interval(),
             read_ahead_bytes: settings.payload_share(),
             share: share.cloned(),
             call_max: settings.call_max(),

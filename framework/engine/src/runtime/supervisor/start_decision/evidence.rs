@@ -61,7 +61,7 @@ impl StartGuard {
     ) -> Result<Self, Failure> {
         let topics = settings.selection()?;
         let start = match &settings.start_group {
-            _ if settings.options.requires_offsets => StartOption::None,
+            _ if settings.requires_offsets => StartOption::None,
             Some(_) => StartOption::Group,
             None => StartOption::Policy(settings.start),
         };
