@@ -19,18 +19,11 @@ const REPAIR_WARNING: &str = "a deliberate change looks the same as damage. A re
     purged or erased on request, and reverts values that were anonymized, converted to another unit or written \
     with another mapping. Use --table and --offsets to limit it, and --sql to review it";
 
-/// The likely cause of the differences in a table that was filled with whole envelopes.
-const ARCHIVE_WARNING: &str = "the values have a Kafka Connect envelope, and the mapping unwraps it although no \
-    option says so. If the table is meant to store whole envelopes, set unwrap_value = false, because a repair \
-    would replace them. Otherwise, set unwrap_value = true. Then verify again";
-
 /// Returns the lines for one sink. The last line has its verdict.
 pub(super) fn render(report: &SinkReport, next_steps: impl IntoIterator<Item = String>) -> String {
     let mut lines: Vec<String> = report.tables.iter().flat_map(table).collect();
     lines.extend(report.not_verified.iter().map(|one| format!("sink {}: {}", report.sink, limit(one))));
-    let may_be_archive = report.unwraps_possible_archive && report.result == VerifyOutcome::Different;
     let notes = [
-        may_be_archive.then(|| format!("warning: {ARCHIVE_WARNING}")),
         (report.is_repairable() && report.repaired.is_none()).then(|| format!("warning: {REPAIR_WARNING}")),
         report.repaired.map(|rows| format!("repaired {}", counted(rows, "row"))),
         report
@@ -56,9 +49,6 @@ pub(super) fn render(report: &SinkReport, next_steps: impl IntoIterator<Item = S
 /// Says what to do about the differences, if there are any.
 pub(super) fn next_step(report: &SinkReport, is_repair: bool) -> Option<String> {
     if report.result != VerifyOutcome::Different || report.repair_script.is_some() {
-        return None;
-    }
-    if !is_repair && report.unwraps_possible_archive {
         return None;
     }
     if !is_repair {

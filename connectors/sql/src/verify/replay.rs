@@ -110,9 +110,6 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
 
         let (partition, records) = (&self.sources.partitions[source], Vec::from_iter(part.records()));
         let topic = &*partition.place.topic;
-        self.unwraps_possible_archive =
-            self.unwraps_possible_archive || self.sink.mappings().unwraps_possible_archive(topic, &records);
-
         let mut tables =
             Vec::from_iter(self.tables.iter_mut().filter(|table| table.destination.topics.contains(topic)));
         let destinations = Vec::from_iter(tables.iter().map(|table| &table.destination));

@@ -241,10 +241,6 @@ pub struct SinkReport {
     pub tables: Vec<TableReport>,
     /// The partitions that have stopped, as `TOPIC/PARTITION`.
     pub stopped_partitions: Vec<String>,
-    /// Whether the expected rows come from unwrapped envelopes, although the table may be meant to keep them
-    /// whole.
-    #[serde(skip)]
-    pub unwraps_possible_archive: bool,
     /// The consumer group that has written the tables, if that is not the sink's own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub predecessor: Option<PredecessorReport>,
@@ -282,7 +278,6 @@ impl SinkReport {
             records,
             tables,
             stopped_partitions: Vec::new(),
-            unwraps_possible_archive: false,
             predecessor: None,
             repaired: None,
             repair_script: None,

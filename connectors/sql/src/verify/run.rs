@@ -44,8 +44,6 @@ pub struct Verification<'r, D: VerifiableDatabase> {
     pub(super) storage: Storage,
     pub(super) records: RecordCounts,
     pub(super) offsets_read: u64,
-    /// See [`SinkReport::unwraps_possible_archive`].
-    pub(super) unwraps_possible_archive: bool,
     /// The corrections that the last comparison has found.
     pub(super) plan: RepairPlan,
     /// The topics that were named or had stored offsets at the start, including those that cannot be written.
@@ -103,7 +101,6 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             storage: Storage::new()?,
             records: RecordCounts::default(),
             offsets_read: 0,
-            unwraps_possible_archive: false,
             plan: RepairPlan::default(),
             known_topics,
             owners: TableOwners::default(),
@@ -298,7 +295,6 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
 
         Ok(SinkReport {
             stopped_partitions: stopped,
-            unwraps_possible_archive: self.unwraps_possible_archive,
             predecessor: self.sources.predecessor.as_ref().map(|predecessor| PredecessorReport {
                 group: predecessor.group.clone(),
                 active: predecessor.is_active,

@@ -324,36 +324,4 @@ impl TableMappingSection {
     pub(crate) fn manages(&self) -> bool {
         self.creates || self.adds_columns
     }
-
-    /// Returns whether the mapping uses only options of a simple mapping.
-    pub(crate) fn is_simple(&self) -> bool {
-        let more = [
-            self.is_debezium,
-            self.rows.is_some(),
-            self.text.is_some(),
-            self.flatten.is_some(),
-            !self.when.is_empty(),
-            self.delete_when.is_some(),
-            self.soft.is_some(),
-            self.times.is_some(),
-            self.nulls_non_finite,
-            self.optional,
-            self.convert_like.is_some(),
-            self.newer.is_some(),
-            self.sql.is_some(),
-            self.write_mode == WriteMode::Skip,
-            self.manages(),
-        ];
-
-        // An update must set `optional` for its collected fields, and that must not unwrap its envelopes.
-        let fits = |(name, column): (&String, &Located<ColumnOptions>)| {
-            let is_required = self.mode.folds() && self.column_for_unknown_fields() == Some(name);
-            let options = &column.value;
-            matches!(options.from.as_slice(), [] | [super::FieldPath::Record(_)])
-                && !(options.add || (options.is_optional() && !is_required))
-                && (options.sql.is_none() && options.time_format.is_none() && options.round.is_none())
-                && (options.timestamp_converter.is_none() && options.conversion.is_none())
-        };
-        !more.contains(&true) && self.columns.iter().all(fits)
-    }
 }

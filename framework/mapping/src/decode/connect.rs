@@ -26,7 +26,7 @@ impl<'b> EnvelopeFrame<'b> {
     /// Returns the payload if the bytes are an envelope with this frame.
     fn payload(&self, bytes: &'b [u8], context: &Rc<DocumentContext<'b>>) -> Option<Document<'b>> {
         let raw = json::utf8(bytes.strip_prefix(self.before)?.strip_suffix(self.after)?).ok()?.trim_ascii();
-        let payload = Document::from_json(JsonNode { raw, schema: self.schema }, context);
+        let payload = Document::from_payload(JsonNode { raw, schema: self.schema }, context);
         // If more than one value is there, the object has a third member and is not an envelope.
         let is_one_value = if raw.starts_with('{') { payload.object().is_ok() } else { json::is_value(raw) };
         is_one_value.then_some(payload)
@@ -74,7 +74,7 @@ impl<'b> EnvelopeReader<'b> {
             self.frames.remove(0);
         }
         self.frames.push(EnvelopeFrame { before, after: &rest[raw.len()..], schema });
-        Ok(Some(Document::from_json(JsonNode { raw, schema }, context)))
+        Ok(Some(Document::from_payload(JsonNode { raw, schema }, context)))
     }
 }
 

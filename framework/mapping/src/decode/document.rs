@@ -71,6 +71,8 @@ pub(super) struct DocumentContext<'b> {
 /// typed fields, which are serialized only if something needs the whole value as JSON.
 pub(crate) struct Document<'b> {
     pub(crate) schema: Option<&'b Schema>,
+    /// Whether the document was taken out of an envelope.
+    pub(crate) is_payload: bool,
     /// The JSON text. At least one of `json` and `object` is set.
     json: OnceCell<&'b str>,
     /// The typed top-level fields.
@@ -83,10 +85,18 @@ impl<'b> Document<'b> {
     pub(super) fn from_json(node: JsonNode<'b>, context: &Rc<DocumentContext<'b>>) -> Self {
         Self {
             schema: node.schema,
+            is_payload: false,
             json: node.raw.into(),
             object: OnceCell::new(),
             context: Rc::clone(context),
         }
+    }
+
+    #[inline]
+    pub(super) fn from_payload(node: JsonNode<'b>, context: &Rc<DocumentContext<'b>>) -> Self {
+        let mut payload = Self::from_json(node, context);
+        payload.is_payload = true;
+        payload
     }
 
     #[inline]
@@ -95,7 +105,13 @@ impl<'b> Document<'b> {
         schema: Option<&'b Schema>,
         context: &Rc<DocumentContext<'b>>,
     ) -> Self {
-        Self { schema, json: OnceCell::new(), object: object.into(), context: Rc::clone(context) }
+        Self {
+            schema,
+            is_payload: false,
+            json: OnceCell::new(),
+            object: object.into(),
+            context: Rc::clone(context),
+        }
     }
 
     /// Returns whether the JSON form begins with this character, without serializing the document.
@@ -220,7 +236,7 @@ impl fmt::Debug for Document<'_> {
 pub(crate) struct DocumentDecoder<'b> {
     pub(super) context: Rc<DocumentContext<'b>>,
     /// This is false if a Kafka Connect envelope is to be read like any other object.
-    pub(crate) opens_envelopes: bool,
+    opens_envelopes: bool,
     envelopes: EnvelopeReader<'b>,
     /// Decodes framed keys and values.
     pub(super) registry: RegistryDecoder<'b>,
@@ -266,7 +282,9 @@ impl<'b> DocumentDecoder<'b> {
         let text: String = serde_json::from_str(string.node().raw).unwrap_or_default();
         let content = text.trim_ascii();
         if content.starts_with('{') {
-            *string = self.document(JsonNode { raw: self.context.arena.keep(content), schema: None });
+            let mut object = self.document(JsonNode { raw: self.context.arena.keep(content), schema: None });
+            object.is_payload = string.is_payload;
+            *string = object;
         }
     }
 
@@ -327,11 +345,5 @@ impl<'b> DocumentDecoder<'b> {
         } else {
             Ok(None)
         }
-    }
-
-    /// Returns the payload of a valid envelope, even if `opens_envelopes` is false.
-    #[inline]
-    pub(crate) fn payload_of(&mut self, bytes: &'b [u8]) -> Option<Document<'b>> {
-        may_be_envelope(bytes).then(|| self.envelopes.open(bytes, &self.context).ok()?)?
     }
 }

@@ -14,7 +14,7 @@
 pub(crate) mod arena;
 mod avro;
 pub(crate) mod change_tools;
-mod connect;
+pub(crate) mod connect;
 pub(crate) mod csv;
 pub(crate) mod debezium;
 pub(crate) mod decoder;

@@ -10,6 +10,7 @@ use std::sync::{Arc, OnceLock};
 
 use oncesink_engine::internal::names;
 
+use super::envelopes::DoubtfulEnvelopes;
 use super::flatten::RowFlattener;
 use super::matcher::NameMatcher;
 use super::projection::{Coverage, Projection};
@@ -93,6 +94,7 @@ pub struct Mapping<T> {
     pub(crate) zone_checks: Vec<(usize, ZoneCheck)>,
     /// Present if deletes from a MySQL source are bad. It remembers whether the first event came from one.
     pub(crate) has_mysql_source: Option<OnceLock<bool>>,
+    pub(crate) doubtful_envelopes: DoubtfulEnvelopes,
     /// The columns whose values can contain excluded fields, each with the fields to cut out.
     pub(crate) cuts: Vec<(usize, Exclusions)>,
     /// The parts that the mapping reads of the value that surrounds its rows.
@@ -208,6 +210,7 @@ impl<T: Table> Mapping<T> {
         mapping.check_session_zone()?;
         mapping.choose_zone_checks();
         mapping.choose_cascade_check();
+        mapping.choose_envelope_checks();
         Ok(mapping)
     }
 
@@ -269,6 +272,7 @@ impl<T: Table> Mapping<T> {
             untyped_operands: Vec::new(),
             zone_checks: Vec::new(),
             has_mysql_source: None,
+            doubtful_envelopes: DoubtfulEnvelopes::default(),
             cuts: Vec::new(),
             outer_projection: Projection::default(),
             section: section.clone(),

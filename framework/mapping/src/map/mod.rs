@@ -7,6 +7,7 @@ pub(crate) mod cascades;
 mod checked_columns;
 pub(crate) mod collected;
 pub(crate) mod declared_fields;
+pub(crate) mod envelopes;
 mod errors;
 pub(crate) mod excluded;
 pub(crate) mod expression;

@@ -111,8 +111,7 @@ impl<T: Table> TopicMappings<T> {
         warnings.extend(super::cleared::warnings(topic, records));
 
         // These need no large sample.
-        let mut proven = Vec::from_iter(super::envelopes::warning(topic, records));
-        proven.extend(sample.dropped);
+        let mut proven = sample.dropped;
         proven.extend(super::evident::warnings(topic, records));
         proven.extend(super::conditions::warnings(topic, records));
 
@@ -244,11 +243,15 @@ impl<'r> TopicSample<'r> {
     }
 }
 
-/// Returns whether a mapping has a field path, or an advanced option such as `when` or `rows`. Either may
-/// apply to so few records that a small sample has none of them.
+/// Returns whether a mapping has a field path, a condition or an optional column, or reads records of several
+/// kinds. Each may apply to so few records that a small sample has none of them.
 fn may_depend_on_rare_records<T: Table>(mapping: &Mapping<T>) -> bool {
-    let has_advanced_options = || !mapping.section.is_simple();
-    !mapping.column_paths.is_empty() || has_advanced_options()
+    let section = &mapping.section;
+    let has_paths = !mapping.column_paths.is_empty() || section.rows.is_some() || section.flatten.is_some();
+    let has_conditions = section.filters().any(|filter| !filter.is_empty());
+    let has_optional_columns = section.optional || !mapping.optional.is_empty();
+
+    has_paths || has_conditions || has_optional_columns || section.is_debezium || section.manages()
 }
 
 /// Returns whether one of the first records is the change event of a tool such as Debezium.

@@ -6,7 +6,6 @@ mod cleared;
 mod conditions;
 mod declared_units;
 mod dropped;
-mod envelopes;
 mod evident;
 mod excluded;
 mod incomplete;

@@ -76,13 +76,6 @@ impl<T: Table> TopicMappings<T> {
         outcome.map(|()| sums).unwrap_or_default()
     }
 
-    /// Returns whether a mapping that may be an archive unwraps the envelope of one of these records of a
-    /// topic, although no option says so.
-    #[doc(hidden)]
-    pub fn unwraps_possible_archive(&self, topic: &str, records: &[Record<'_>]) -> bool {
-        self.topic(topic).is_ok_and(|topic| super::envelopes::unwraps_possible_archive(topic, records))
-    }
-
     /// Returns the rows whose final state depends on when this record is written relative to other records.
     pub fn touches(&self, record: &Record<'_>) -> Touches {
         let Ok(topic) = self.topic(record.topic()) else { return Touches::Unknown };

@@ -12,7 +12,7 @@ use std::rc::Rc;
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::doubt::Doubt;
-use super::envelopes::EnvelopeChoice;
+use super::envelopes::Payloads;
 use super::step::{Inference, RecordResult, RoutedValue, RowAction, RowStep};
 use super::topic::{TableRoute, TopicRoutes};
 use crate::config::{CsvFields, FilterInput};
@@ -33,15 +33,13 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
     arena: &'b RecordArena,
     /// Decodes the values whose format can be detected from the record.
     value_decoder: DocumentDecoder<'b>,
-    /// Chooses for each value whether its envelope is unwrapped. It is `None` if no choice is needed.
-    envelope_choice: Option<EnvelopeChoice<'t, T>>,
     /// Decodes the values if the configuration treats them as text, CSV or opaque bytes.
     configured_text_decoder: Option<TextDecoder<'t>>,
     /// Decodes the values that have no known format, if the mappings accept them.
     fallback_decoder: Option<TextDecoder<'t>>,
     /// This is `None` if nothing reads the keys.
     key_decoder: Option<DocumentDecoder<'b>>,
-    /// Whether an envelope around a key makes its record bad.
+    /// Whether an envelope around a key can make its record bad.
     doubts_key_envelopes: bool,
     /// Whether keys are only stored as bytes.
     takes_keys_raw: bool,
@@ -79,12 +77,10 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             topic,
             arena,
             value_decoder: DocumentDecoder::new(topic.unwraps_values(), arena),
-            envelope_choice: topic.envelope_choice(),
             configured_text_decoder: topic.configured_text_decoder(),
             fallback_decoder: topic.fallback_decoder(),
             key_decoder: reads_key.then(|| DocumentDecoder::new(topic.unwraps_keys(), arena)),
-            // No option changes a key that is only stored as bytes.
-            doubts_key_envelopes: topic.implies_wrapped_keys() && !topic.takes_keys_raw(),
+            doubts_key_envelopes: topic.mappings().any(|mapping| mapping.doubtful_envelopes.of_keys),
             takes_keys_raw: topic.takes_keys_raw(),
             splits_values: !topic.mappings().any(needs_whole_array),
             is_debezium: topic.is_debezium(),
@@ -138,26 +134,32 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         let decoded = self.decode_value(record);
         // Only a value that was split has an index among its parts.
         let no_index = None;
+        let key_payload = self.payload_of_key(record);
+        let payloads = Payloads {
+            of_key: key_payload.as_ref(),
+            of_value: decoded.iter().flatten().find(|value| value.is_payload),
+        };
+
         let value = match &decoded {
             Some(Err(error)) => return self.topic.skip_or_reject(record, &key, error.clone()),
             Some(Ok(value)) if !value.is_null() => value,
-            _tombstone => return self.route_value(record, None, &key, no_index, on_value),
+            _tombstone => return self.route_value(record, None, &key, no_index, payloads, on_value),
         };
 
         if self.splits_values && value.starts_with(b'[') {
             return match value.node().elements() {
-                Ok(elements) => self.route_split_values(record, elements, &key, on_value),
+                Ok(elements) => self.route_split_values(record, elements, &key, payloads, on_value),
                 Err(error) => self.topic.skip_or_reject(record, &key, error),
             };
         }
 
         // Concatenated objects first fail as invalid JSON, before any step is emitted. They are split only
         // after that failure, so ordinary records pay nothing.
-        match self.route_value(record, Some(value), &key, no_index, on_value) {
+        match self.route_value(record, Some(value), &key, no_index, payloads, on_value) {
             Err(bad) if self.splits_values && bad.reason == Reason::InvalidJson => {
                 let objects = json::split_concatenated(value.node().raw).ok_or(bad)?;
                 let objects = objects.into_iter().map(|raw| JsonNode { raw, schema: None }).collect();
-                self.route_split_values(record, objects, &key, on_value)
+                self.route_split_values(record, objects, &key, payloads, on_value)
             }
             result => result,
         }
@@ -205,10 +207,6 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     #[inline]
     fn decode_key(&mut self, record: &Record<'b>) -> Result<RecordKey<'b>, RecordError> {
         let Some(decoder) = &mut self.key_decoder else { return Ok(RecordKey::None) };
-        if self.doubts_key_envelopes && record.key().is_some_and(|key| decoder.payload_of(key).is_some()) {
-            self.doubt.note(|| self.topic.closed_envelope(record, true));
-        }
-
         match record.key() {
             None => Ok(RecordKey::None),
             // Unlike `decode`, `parse` does not ask the registry. The key is still parsed, because a change
@@ -224,8 +222,6 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     /// Decodes a record's value with the decoder that applies to it. Returns `None` if it has no value.
     #[inline]
     fn decode_value(&mut self, record: &Record<'b>) -> Option<Result<Document<'b>, RecordError>> {
-        self.choose_envelope(record, record.value().unwrap_or_default());
-
         let fallback = || self.fallback_decoder.as_ref().filter(|decoder| decoder.is_needed(record));
         match self.configured_text_decoder.as_ref().or_else(fallback) {
             Some(text_decoder) => text_decoder.decode_value(record, &mut self.value_decoder),
@@ -233,16 +229,11 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         }
     }
 
-    /// Decides whether the envelope of a value is unwrapped, if no option does.
+    /// Returns the payload of a key whose envelope can make its record bad.
     #[inline]
-    fn choose_envelope(&mut self, record: &Record<'b>, value: &'b [u8]) {
-        let Some(choice) = &self.envelope_choice else { return };
-
-        // No option changes a value that is only stored as bytes.
-        if choice.configure_decoder(value, &mut self.value_decoder) && self.configured_text_decoder.is_none()
-        {
-            self.doubt.note(|| self.topic.closed_envelope(record, false));
-        }
+    fn payload_of_key(&mut self, record: &Record<'b>) -> Option<Document<'b>> {
+        let decoder = self.key_decoder.as_mut().filter(|_| self.doubts_key_envelopes)?;
+        decoder.open_envelope(record.key()?).ok()?
     }
 
     /// Routes each of the values into which a record was split. Each can have its own envelope.
@@ -251,6 +242,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         record: &Record<'b>,
         values: Vec<JsonNode<'b>>,
         key: &Result<RecordKey<'b>, RecordError>,
+        payloads: Payloads<'_, 'b>,
         on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         for (nth, node) in values.into_iter().enumerate() {
@@ -260,12 +252,19 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             }
 
             let bytes = node.raw.as_bytes();
-            self.choose_envelope(record, bytes);
-
             let payload =
                 self.value_decoder.open_envelope(bytes).map_err(|error| self.topic.reject(record, error))?;
             let value = payload.unwrap_or_else(|| self.value_decoder.document(node));
-            self.route_value(record, Some(&value), key, Some(nth), on_value)?;
+
+            let of_value = (value.is_payload || payloads.of_value.is_some()).then_some(&value);
+            self.route_value(
+                record,
+                Some(&value),
+                key,
+                Some(nth),
+                Payloads { of_value, ..payloads },
+                on_value,
+            )?;
         }
         Ok(())
     }
@@ -278,6 +277,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         value: Option<&Document<'b>>,
         key: &Result<RecordKey<'b>, RecordError>,
         nth: Option<usize>,
+        payloads: Payloads<'_, 'b>,
         on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         let topic = self.topic;
@@ -293,6 +293,12 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         let reject = |error| topic.reject(record, error);
 
         self.match_mappings(input).map_err(reject)?;
+
+        // No error is certain while it is unknown what the mapping is meant to read, so there are no steps.
+        if let Some(doubt) = topic.undecided_envelope(record, &self.matched, payloads) {
+            self.doubt.note(|| doubt);
+            return Ok(());
+        }
 
         // A CSV header that no skip mapping has caught must not be written as a row.
         if let Some(text_decoder) = &self.configured_text_decoder
@@ -358,11 +364,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         }
         let Some(previous) = record.same_key_before_gap() else { return true };
 
-        // A doubt about the previous record must not be taken for one about the tombstone.
-        let doubt = std::mem::take(&mut self.doubt);
         let value = self.decode_value(&previous).and_then(Result::ok);
-        self.doubt = doubt;
-
         !value.is_some_and(|value| matches!(ChangeEvent::read(&value, None), Ok(ChangeEvent::Delete(_))))
     }
 

@@ -6,6 +6,7 @@ use super::{CachedLookup, RowBuilder};
 use crate::convert::ConversionContext;
 use crate::convert::options::ValueConversion;
 use crate::convert::timestamp_converter::TIMESTAMP;
+use crate::decode::connect::may_be_envelope;
 use crate::decode::debezium::invalid_delete_mark;
 use crate::decode::error::RecordError;
 use crate::decode::json;
@@ -58,7 +59,6 @@ impl<'b> RowBuilder<'b> {
         let mapping = step.mapping;
         let record = step.input.record;
         let arena = self.arena;
-        let takes = mapping.table.columns()[column].takes;
         let converter = &mapping.converters[column];
         let key = step.input.key.as_ref().unwrap_or(&RecordKey::None);
         let context = self.conversion_context(step);
@@ -83,16 +83,8 @@ impl<'b> RowBuilder<'b> {
 
             // The source is in the key.
             ColumnSource::KeyColumn { alone } => self.key_column_cell(step, column, *alone, context)?,
-            ColumnSource::Key(path) => match key.at(path) {
-                found if !path.is_empty() => found.map(|node| convert(node.into())),
-                Some(node)
-                    if takes == AcceptedValueKind::Json
-                        || (node.schema.is_some() && takes != AcceptedValueKind::Bytes) =>
-                {
-                    Some(convert(node.into()))
-                }
-                _ => record.key().map(|bytes| self.convert_bytes(mapping, column, bytes)).transpose()?,
-            },
+            ColumnSource::Key(path) if path.is_empty() => self.whole_key_cell(step, column, context)?,
+            ColumnSource::Key(path) => key.at(path).map(|node| convert(node.into())),
             ColumnSource::KeyBytes => {
                 record.key().map(|bytes| self.convert_bytes(mapping, column, bytes)).transpose()?
             }
@@ -166,6 +158,32 @@ impl<'b> RowBuilder<'b> {
             }
             (Some(value), _) => value.value_at(path)?.map(convert_metadata),
         })
+    }
+
+    /// Returns the cell for a column that takes the whole key. A binary column has another source.
+    fn whole_key_cell<T: Table>(
+        &self,
+        step: &RowStep<'_, 'b, T>,
+        column: usize,
+        context: ConversionContext<'_, 'b>,
+    ) -> FoundValue<'b> {
+        let mapping = step.mapping;
+        let (takes, converter) = (mapping.table.columns()[column].takes, &mapping.converters[column]);
+        let Some(bytes) = step.input.record.key() else { return Ok(None) };
+        let Some(node) = step.input.key.as_ref().ok().and_then(|key| key.at(&[])) else {
+            return self.convert_bytes(mapping, column, bytes).map(Some);
+        };
+
+        let is_payload = may_be_envelope(bytes) && node.raw.len() < bytes.trim_ascii().len();
+        let takes_plain_text = takes == AcceptedValueKind::Text && converter.form.reading.is_none();
+        if is_payload && takes_plain_text && node.raw.starts_with(['{', '[']) {
+            // Such a column stores an object as text, just as it does without the envelope.
+            self.convert_bytes(mapping, column, node.raw.as_bytes()).map(Some)
+        } else if is_payload || node.schema.is_some() || takes == AcceptedValueKind::Json {
+            Ok(Some(converter.convert(&node.into(), context)))
+        } else {
+            self.convert_bytes(mapping, column, bytes).map(Some)
+        }
     }
 
     /// Returns the cell for a key column that takes the field of its name in the key, or a scalar key.

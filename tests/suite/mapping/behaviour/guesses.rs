@@ -3,49 +3,11 @@
 use super::case::{Case, kv, v};
 
 cases!(
-    envelope_of_a_key_needs_a_decision,
-    envelope_of_a_value_needs_a_decision,
     null_that_hides_a_later_path_needs_a_decision,
     optional_decides_what_an_update_does_to_collected_fields,
     own_soft_delete_value_is_bad_only_if_it_differs,
     own_deletion_time_is_bad_unless_it_is_a_placeholder,
 );
-
-fn envelope_of_a_key_needs_a_decision() -> Case {
-    let mapping = |options: &str| format!("{{ columns.id = 'key'{options} }}");
-    Case::variants(
-        "CREATE TABLE {t} (id varchar(99), n integer)",
-        &[
-            ("unsaid", &mapping("")),
-            ("opened", &mapping(", unwrap_key = true")),
-            ("closed", &mapping(", unwrap_key = false")),
-        ],
-        &[kv(r#"{"schema":{"type":"string"},"payload":"A"}"#, r#"{"n":1}"#), kv("B", r#"{"n":2}"#)],
-    )
-    .bad([("unsaid", 0, 0, "ambiguous", None)])
-    .advice(["unwrap_key = false", "unwrap_key = true"])
-    .rows("SELECT id FROM unsaid", ["B"])
-    .rows("SELECT id FROM opened ORDER BY n", ["A", "B"])
-    .rows("SELECT id FROM closed ORDER BY n", [r#"{"schema":{"type":"string"},"payload":"A"}"#, "B"])
-}
-
-fn envelope_of_a_value_needs_a_decision() -> Case {
-    let mapping = |options: &str| format!("{{ unknown_fields = 'column:rest'{options} }}");
-    Case::variants(
-        "CREATE TABLE {t} (n integer, rest json)",
-        &[
-            ("unsaid", &mapping("")),
-            ("opened", &mapping(", unwrap_value = true")),
-            ("closed", &mapping(", unwrap_value = false")),
-        ],
-        &[v(r#"{"schema":null,"payload":{"other":1}}"#), v(r#"{"schema":null,"payload":{"n":2}}"#)],
-    )
-    .bad([("unsaid", 0, 0, "ambiguous", None)])
-    .advice(["unwrap_value = false", "unwrap_value = true"])
-    .rows("SELECT n FROM unsaid", ["2"])
-    .rows("SELECT count(*), count(n) FROM opened", ["2|1"])
-    .rows("SELECT count(*), count(n) FROM closed", ["2|0"])
-}
 
 fn null_that_hides_a_later_path_needs_a_decision() -> Case {
     let mapping =

@@ -61,6 +61,7 @@ mod collected;
 mod conditions;
 mod csv;
 mod deletes;
+mod envelopes;
 mod exclusions;
 mod flattened;
 mod guesses;

@@ -1,0 +1,1 @@
+CREATE TABLE events (nr int PRIMARY KEY, aggregate varchar(99), body varchar(99));
