@@ -4,6 +4,7 @@
 //! or log a value.
 
 use oncesink::config::SinkSection;
+use oncesink::internal::Decision;
 use oncesink::internal::kafka::Monitor;
 use oncesink::internal::offline::DecodedRecord;
 use oncesink::plan::Preview;
@@ -61,7 +62,13 @@ enum RecordOutcome {
     Delete(ColumnValues),
     Several(Vec<TableChange>),
     Skipped,
-    Bad { reason: &'static str, column: Option<String>, message: String },
+    Bad {
+        reason: &'static str,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        decision: Option<&'static str>,
+        column: Option<String>,
+        message: String,
+    },
 }
 
 /// One of several changes that a single record causes.
@@ -229,7 +236,12 @@ fn show(
         }
         Err(bad) => (
             target.to_owned(),
-            RecordOutcome::Bad { reason: bad.code(), column: bad.column, message: bad.message },
+            RecordOutcome::Bad {
+                reason: bad.code(),
+                decision: Decision::named_in(&bad.message).map(Decision::name),
+                column: bad.column,
+                message: bad.message,
+            },
         ),
     };
 
@@ -327,7 +339,12 @@ mod tests {
     #[test]
     fn the_code_of_a_bad_record_is_shown_once() {
         for message in ["no_id: it has no id", "it has no id"] {
-            let bad = RecordOutcome::Bad { reason: "no_id", column: None, message: message.to_owned() };
+            let bad = RecordOutcome::Bad {
+                reason: "no_id",
+                decision: None,
+                column: None,
+                message: message.to_owned(),
+            };
             assert_eq!(lines("orders", &bad, &[]), "  -> bad record (no_id): it has no id\n");
         }
     }

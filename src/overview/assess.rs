@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
+use oncesink::internal::Decision;
 use oncesink::internal::kafka::{GroupMembers, NextRecord};
 use oncesink::internal::store::{StoredState, is_other_cluster};
 use oncesink::store::operator_rules::StatusRow;
@@ -397,6 +398,7 @@ fn partition_status(
         partition: partition.partition,
         level,
         state: found.state,
+        decision: found.reason.as_deref().and_then(Decision::named_in).map(|known| known.name().to_owned()),
         state_reason: found.reason,
         stored_state: row.and_then(|row| row.state.clone()),
         stored_state_reason: row.and_then(|row| row.state_reason.clone()),

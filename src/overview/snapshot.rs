@@ -187,6 +187,9 @@ pub(crate) struct PartitionStatus {
     pub(crate) level: Severity,
     pub(crate) state: PartitionState,
     pub(crate) state_reason: Option<String>,
+    /// The decision that the partition waits for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) decision: Option<String>,
     /// The state in the offsets table. A process that dies cannot update it.
     pub(crate) stored_state: Option<String>,
     pub(crate) stored_state_reason: Option<String>,

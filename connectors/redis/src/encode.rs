@@ -4,6 +4,7 @@
 
 use std::borrow::Cow;
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::manual::EXPIRY;
 use oncesink_engine::{BadRecord, Counts, Reason, Record};
 use oncesink_mapping::internal::extract::{Action, Extracted, ExtractedRow, RowConsumer};
@@ -105,7 +106,9 @@ impl<'b> RowEncoder<'_, '_, 'b> {
                 let why = "the source table was truncated, and its keys are not known. To ignore this and \
                            every later truncate, which keeps the keys until you delete them, set truncate = \
                            \"skip\"";
-                return Err(self.bad(Reason::Rejected, why));
+                let mut bad = self.bad(Reason::Rejected, why);
+                Decision::Truncate.blame(&mut bad);
+                return Err(bad);
             }
             (Action::Delete, Command::Zadd) => Change::RemoveMember(self.render(&mapping.member)?),
             (Action::Delete, _) => Change::Delete,
@@ -146,7 +149,11 @@ impl<'b> RowEncoder<'_, '_, 'b> {
         };
 
         if matches!(expiry, Ok(Expiry::At(time)) if time < FIRST_REAL_EXPIRY_MS) {
-            self.row.doubt(index, &format!("{PLACEHOLDER_EXPIRY}. See {EXPIRY}"));
+            self.row.doubt(
+                Decision::PlaceholderExpiry,
+                index,
+                &format!("{PLACEHOLDER_EXPIRY}. See {EXPIRY}"),
+            );
         }
         expiry.map(Some).map_err(|fault| self.bad_value(index, &fault))
     }

@@ -8,6 +8,7 @@ mod times;
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::names;
 use oncesink_engine::{Account, BadRecord, Failure, Reason, Record};
 
@@ -313,10 +314,10 @@ impl<'b> ExtractedRow<'_, 'b> {
         self.row.is_partial
     }
 
-    /// Makes the record bad because a value is ambiguous, unless it has another error. `why` names the option
-    /// that decides.
-    pub fn doubt(&self, index: usize, why: &str) {
-        self.step.doubt_column(index, || why.to_owned());
+    /// Makes the record bad because a value needs a decision, unless it has another error. `why` gives the cause
+    /// and the answers.
+    pub fn doubt(&self, decision: Decision, index: usize, why: &str) {
+        self.step.doubt_column(decision, index, || why.to_owned());
     }
 
     /// Returns the value with this index in [`Selection::values`].

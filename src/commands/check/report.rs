@@ -1,6 +1,7 @@
 //! The results of `check`, as text and as JSON.
 
 use oncesink::entries::TargetCheck;
+use oncesink::internal::Decision;
 use serde::Serialize;
 
 use super::connections::ServerUsers;
@@ -21,6 +22,9 @@ pub(crate) struct CheckFinding {
     /// Whether the check passed with a warning: the setup works, but is not known to be safe.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     warning: bool,
+    /// The first decision that the message asks for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    decision: Option<&'static str>,
     #[serde(rename = "says")]
     message: String,
 }
@@ -34,7 +38,8 @@ impl CheckFinding {
     ) -> Self {
         let ok = verdict.is_ok();
         let message = verdict.unwrap_or_else(|problem| problem);
-        Self { subject, location: location.into(), ok, warning: false, message }
+        let decision = Decision::named_in(&message).map(Decision::name);
+        Self { subject, location: location.into(), ok, warning: false, decision, message }
     }
 
     pub(super) fn warning(subject: &'static str, location: impl Into<String>, message: String) -> Self {

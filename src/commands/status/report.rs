@@ -7,6 +7,7 @@ use std::collections::HashMap;
 
 use oncesink::TopicPartition;
 use oncesink::config::SinkSection;
+use oncesink::internal::Decision;
 use oncesink::internal::store::StoredState;
 use oncesink::internal::unknown_fields::RecentField;
 use serde::Serialize;
@@ -44,6 +45,8 @@ pub(super) struct PartitionStatusLine {
     pub(super) new_fields: Vec<RecentField>,
     pub(super) effective_state: PartitionState,
     pub(super) effective_reason: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) decision: Option<String>,
     pub(super) flowing: bool,
     pub(super) advice: Option<SuggestedCommand>,
     pub(super) alternatives: Vec<SuggestedCommand>,
@@ -77,6 +80,7 @@ impl PartitionStatusLine {
             new_fields: Vec::new(),
             effective_state: partition.state,
             effective_reason: partition.state_reason,
+            decision: partition.decision,
             flowing: partition.state.is_flowing(),
             advice: partition.advice,
             alternatives: partition.alternatives,
@@ -99,6 +103,8 @@ pub(super) struct SinkProblem {
     pub(super) partition: Option<i32>,
     state: &'static str,
     pub(super) state_reason: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    decision: Option<&'static str>,
     pub(super) effective_state: PartitionState,
     flowing: bool,
 }
@@ -111,6 +117,7 @@ impl SinkProblem {
             topic: None,
             partition: None,
             state: StoredState::Blocked.as_str(),
+            decision: Decision::named_in(&state_reason).map(Decision::name),
             state_reason,
             effective_state: PartitionState::Blocked,
             flowing: false,

@@ -5,7 +5,7 @@ use std::path::Path;
 use oncesink_test_support::documents::{Page, pages, root};
 
 /// The maximum length of a line of prose. Tables, code and link definitions may be longer.
-const WIDTH: usize = 100;
+pub(super) const WIDTH: usize = 100;
 /// The table of contents of the manual.
 const INDEX: &str = "docs/README.md";
 /// The prefix with which the published crates link to this repository.
@@ -23,7 +23,7 @@ fn links(page: &Page) -> Vec<&str> {
 }
 
 /// Returns the anchor that Markdown viewers generate for a heading.
-fn anchor(heading: &str) -> String {
+pub(super) fn anchor(heading: &str) -> String {
     let kept = heading.chars().filter(|letter| letter.is_alphanumeric() || " -_".contains(*letter));
     kept.collect::<String>().trim().to_lowercase().replace(' ', "-")
 }

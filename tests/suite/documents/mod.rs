@@ -4,6 +4,7 @@ mod architecture;
 mod citations;
 mod codes;
 mod configurations;
+mod decisions;
 mod form;
 mod metrics;
 mod pipeline;

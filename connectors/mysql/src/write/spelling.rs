@@ -4,7 +4,8 @@
 //! An upsert compares the spellings itself. Any other change follows a query that does, in the same round
 //! trip.
 
-use oncesink_engine::{Failure, Reason};
+use oncesink_engine::Failure;
+use oncesink_engine::internal::Decision;
 use oncesink_sql::internal::sink::StepRow;
 use oncesink_sql::plan::Table as _;
 
@@ -99,8 +100,8 @@ pub(super) fn failure(table_changes: &TableChanges) -> Failure {
          source is MySQL and its events are flattened, set add.fields=source.connector there instead",
         columns.join(", ")
     );
+    Decision::KeySpelling.blame_failure(&mut failure);
     if let Some(data) = &mut failure.data {
-        data.reason = Reason::Ambiguous;
         data.column = columns.first().map(|name| (*name).to_owned());
     }
     failure

@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::model::decision::Decision;
 use crate::model::error::{Class, Failure};
 use crate::model::sink::SinkFacts;
 
@@ -178,7 +179,7 @@ impl SinkHazards {
         if !statements.is_empty() {
             message += &format!(". Run: {}", Vec::from_iter(statements).join(" "));
         }
-        message
+        Decision::ObjectInCopy.label(message)
     }
 
     /// Replica mode applies to all tables of the sink, so their triggers are all named.

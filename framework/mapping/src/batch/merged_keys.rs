@@ -6,7 +6,8 @@
 
 use std::collections::HashMap;
 
-use oncesink_engine::{BadRecord, Reason, Record, TopicPartition};
+use oncesink_engine::internal::Decision;
+use oncesink_engine::{BadRecord, Record, TopicPartition};
 
 use crate::convert::narrowing::Narrowing;
 use crate::decode::arena::RecordArena;
@@ -95,8 +96,8 @@ impl<'m, T: Table> MergedKeys<'m, T> {
             bad.extend(records.into_iter().map(|(place, offset)| BadRecord {
                 place,
                 offset,
-                reason: Reason::Ambiguous,
-                message: format!("column {table}.{name}: {why}"),
+                reason: Decision::NarrowedKey.reason(),
+                message: Decision::NarrowedKey.label(format_args!("column {table}.{name}: {why}")),
                 sql_state: None,
                 table: Some(table.clone()),
                 column: Some(name.clone()),

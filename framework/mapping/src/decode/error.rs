@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::schemas::SchemaUnavailable;
 use oncesink_engine::{BadRecord, Reason, Record};
 
@@ -15,6 +16,11 @@ pub(crate) struct RecordError {
 impl RecordError {
     pub(crate) fn new(reason: Reason, message: impl Into<String>) -> Self {
         Self { reason, message: message.into() }
+    }
+
+    /// Returns the error for a record that needs a decision. The message gives the cause and the answers.
+    pub(crate) fn undecided(decision: Decision, message: impl fmt::Display) -> Self {
+        Self::new(decision.reason(), decision.label(message))
     }
 
     /// Returns the error for bytes that do not fit their format or schema.

@@ -1,6 +1,6 @@
 //! Builds the bad records of a table mapping, which name its table and a column.
 
-use oncesink_engine::internal::names;
+use oncesink_engine::internal::{Decision, names};
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::mapping::Mapping;
@@ -78,9 +78,11 @@ impl<T: Table> Mapping<T> {
         let paths = paths(unmapped);
         let is_branch_name = |path: &String| path.rsplit('.').next() == Some(BRANCH_FIELD);
         let has_only_branch_names = !paths.is_empty() && paths.iter().all(is_branch_name);
-        let reason = if has_only_branch_names { Reason::UnreadField } else { Reason::UnknownField };
 
-        let mut bad = self.bad_record(record, reason, message, None);
+        let mut bad = match has_only_branch_names {
+            true => self.undecided(record, Decision::UnreadField, message, None),
+            false => self.bad_record(record, Reason::UnknownField, message, None),
+        };
         bad.column = paths.first().map(|path| names::kept(path));
         bad
     }
@@ -95,6 +97,18 @@ impl<T: Table> Mapping<T> {
         column: Option<usize>,
     ) -> BadRecord {
         self.reject(record, RecordError::new(reason, message), column)
+    }
+
+    /// Like [`Mapping::bad_record`], but for a record that needs a decision.
+    #[cold]
+    pub(crate) fn undecided(
+        &self,
+        record: &Record<'_>,
+        decision: Decision,
+        message: String,
+        column: Option<usize>,
+    ) -> BadRecord {
+        self.reject(record, RecordError::undecided(decision, message), column)
     }
 
     /// Like [`Mapping::bad_record`], but for a [`RecordError`].

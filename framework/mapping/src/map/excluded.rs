@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-use oncesink_engine::Reason;
+use oncesink_engine::internal::Decision;
 
 use super::mapping::Mapping;
 use super::projection::{UnmappedFieldPart, UnmappedFields};
@@ -58,11 +58,11 @@ impl<T: Table> Mapping<T> {
     fn refusal_to_cut(&self, column: usize, is_whole: bool, excluded: &Exclusions) -> Option<String> {
         let keep = |entries: &[String]| Vec::from_iter(entries.iter().map(|one| toml_string(one))).join(", ");
         if self.takes_bytes(column) || self.section.text == Some(TextFormat::Whole) {
-            return Some(format!(
+            return Some(Decision::UncutValue.label(format_args!(
                 "the excluded fields cannot be cut out of bytes or plain text. Store the value as JSON, or set \
                  keep = [{}] beside from, which stores those fields there",
                 keep(&self.section.excluded.entries)
-            ));
+            )));
         }
 
         let is_column = |entry: &&String| {
@@ -70,12 +70,12 @@ impl<T: Table> Mapping<T> {
         };
         let entry =
             excluded.entries.iter().find(is_column).filter(|_| is_whole && self.table.dialect().is_some())?;
-        Some(format!(
+        Some(Decision::ExcludedColumn.label(format_args!(
             "{entry:?} in exclude also names a column, so it is not clear whether this column should store that \
              field. If it should, set keep = [{}] beside from. Otherwise, write {} in exclude",
             toml_string(entry),
             toml_string(&crate::config::FieldPath::Row(vec![entry.clone()]).to_string())
-        ))
+        )))
     }
 
     /// Returns the path of a source in the row or in the value.
@@ -188,9 +188,11 @@ impl<'c> Cutter<'c> {
     /// Returns JSON without the excluded fields, or `None` if it has none.
     fn json(&mut self, raw: &str, depth: usize) -> Result<Option<String>, ConversionError> {
         if depth > DEPTH_MAX {
-            let what =
-                format!("a value with more than {DEPTH_MAX} levels of nesting above an entry of exclude");
-            return Err(ConversionError::new(Reason::Ambiguous, what));
+            let what = Decision::DeepValue.label(format_args!(
+                "a value with more than {DEPTH_MAX} levels of nesting above an entry of exclude (to store every \
+                 value with those fields, list the entry in the column's keep)"
+            ));
+            return Err(ConversionError::new(Decision::DeepValue.reason(), what));
         }
 
         match raw.as_bytes().first() {

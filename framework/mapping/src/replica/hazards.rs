@@ -1,6 +1,7 @@
 //! Lists the objects and options that are known to spoil the rows of a topic. The engine refuses the topic if
 //! the condition of one is met. [`target`](super::target) defines the terms.
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::tables::{
     CopiedTable, Hazard, HazardCondition, HazardousObject, TopicHazards,
 };
@@ -24,7 +25,7 @@ impl<T: Table> TopicMappings<T> {
             let ordinary = triggers.filter(|trigger| trigger.is_off_in_replica_mode);
             found.ordinary_triggers.extend(ordinary.map(|trigger| format!("{} on {table}", trigger.name)));
 
-            let shifted_times = mapping.time_zone_refusal();
+            let shifted_times = mapping.time_zone_refusal().map(|why| Decision::ShiftedTime.label(why));
             found.needs_time_zone |= shifted_times.is_some() || !mapping.zone_checks.is_empty();
             let always = |problem| Hazard { condition: HazardCondition::Always, problem, object: None };
             found.hazards.extend(shifted_times.map(always));
@@ -139,12 +140,12 @@ impl<T: Table> Mapping<T> {
                  and bring back deleted rows. {PUBLISH_VIA_ROOT}"
             );
         }
-        format!(
+        Decision::InheritedTable.label(format_args!(
             "it inherits from {parent}, which the sink also writes, so its rows can be copied twice. Snapshot that \
              table with SELECT * FROM ONLY in snapshot.select.statement.overrides, and then set accept_in_copy = \
              [{}] in the table mapping. If {parent} has no rows of its own, you can remove its topic from the sink \
              instead, which ends its copy",
             toml_string(&self.table.display())
-        )
+        ))
     }
 }

@@ -1,6 +1,7 @@
 //! What a copy needs from the source database and its connector.
 
 use oncesink_engine::Diagnostic;
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::manual::{COPYING_A_DATABASE, MYSQL_SOURCE};
 
 use crate::decode::debezium::{SourceDatabase, source_database};
@@ -57,6 +58,7 @@ pub(crate) fn lost_cascades<T: Table>(step: &RowStep<'_, '_, T>) -> Option<Diagn
          them off and MySQL may not log them",
         keys.join(", ")
     );
-    let warning = Diagnostic::warning("lost_cascades", text).about(format!("cascades of {table}"));
+    let warning = Diagnostic::warning("lost_cascades", Decision::LostCascade.label(text))
+        .about(format!("cascades of {table}"));
     Some(warning.with_advice(format!("{DECIDE_CASCADES}. See {MYSQL_SOURCE}{stop}")))
 }

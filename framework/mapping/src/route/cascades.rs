@@ -1,6 +1,6 @@
 //! Notes a doubt about a delete whose cascade neither the source nor the copy would carry out.
 
-use oncesink_engine::Reason;
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::manual::MYSQL_SOURCE;
 
 use crate::decode::debezium::{SourceDatabase, source_database};
@@ -35,7 +35,7 @@ impl<T: Table> RowStep<'_, '_, T> {
                 mapping.table.display(),
                 Vec::from_iter(keys.map(|(key, _)| key)).join(", ")
             );
-            mapping.bad_record(self.input.record, Reason::Ambiguous, message, None)
+            mapping.undecided(self.input.record, Decision::LostCascade, message, None)
         });
     }
 }

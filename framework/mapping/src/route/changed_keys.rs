@@ -4,7 +4,7 @@
 //! `"data": {"id": 1, "yard": 2}` and `"old": {"yard": 1}`, the *old row* is therefore `{"id": 1, "yard":
 //! 1}`. Canal sends an array in both fields.
 
-use oncesink_engine::Reason;
+use oncesink_engine::internal::Decision;
 
 use super::step::{RoutedValue, RowAction, RowStep, StepKind};
 use super::topic::TopicRoutes;
@@ -84,7 +84,7 @@ impl<'b, T: Table> RoutedValue<'_, 'b, T> {
                  unknown which key has changed. Correct the rows yourself, and skip the record",
                 mapping.table.display()
             );
-            self.doubt.note(|| mapping.bad_record(self.record, Reason::Ambiguous, message, None));
+            self.doubt.note(|| mapping.undecided(self.record, Decision::UnpairedOldRows, message, None));
             return Vec::new();
         }
         rows.into_iter().map(|row| json::fields(row).unwrap_or_default()).collect()
@@ -142,7 +142,7 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
                  the sink's target, which turns off foreign keys and triggers. The rows that refer to the \
                  old key then keep it"
             );
-            self.doubt(Reason::Ambiguous, &why);
+            self.doubt(Decision::ChangedKeyCascade, &why);
         }
 
         let has_several_partitions =
@@ -155,7 +155,7 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
                        key and of its new key may be written out of order. If all events of a table are in \
                        one partition, set partitioned_by_table = true. Otherwise have the producer partition \
                        them by table first";
-            self.doubt(Reason::Ambiguous, why);
+            self.doubt(Decision::ChangedKeyOrder, why);
         }
     }
 }

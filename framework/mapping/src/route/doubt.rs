@@ -1,12 +1,13 @@
 //! [`Doubt`], which makes a record bad although its rows can be built.
 //!
-//! Such a record may be valid, and needs a decision in the configuration. `on_bad_record = "skip"` therefore
+//! Such a record may be valid, and needs a [`Decision`]. `on_bad_record = "skip"` therefore
 //! does not drop it. A record that also has a definite fault must still be skipped, so a doubt is only noted
 //! while the record is read, and is reported if the record has no other error.
 
 use std::cell::OnceCell;
 
-use oncesink_engine::{BadRecord, Reason};
+use oncesink_engine::BadRecord;
+use oncesink_engine::internal::Decision;
 
 use super::step::RowStep;
 use crate::table::column::Table;
@@ -29,18 +30,23 @@ impl Doubt {
 }
 
 impl<T: Table> RowStep<'_, '_, T> {
-    /// Notes a doubt about the record. `why` names the cause and the option that decides.
+    /// Notes a doubt about the record. `why` gives the cause and the answers.
     #[cold]
-    pub(super) fn doubt(&self, reason: Reason, why: &str) {
+    pub(super) fn doubt(&self, decision: Decision, why: &str) {
         let mapping = self.mapping;
         self.input.doubt.note(|| {
-            mapping.bad_record(self.input.record, reason, format!("{}: {why}", mapping.table.display()), None)
+            mapping.undecided(
+                self.input.record,
+                decision,
+                format!("{}: {why}", mapping.table.display()),
+                None,
+            )
         });
     }
 
-    /// Notes that the value for a column is ambiguous. `why` names the cause and the option that decides.
+    /// Notes that the value for a column is ambiguous. `why` gives the cause and the answers.
     #[cold]
-    pub(crate) fn doubt_column(&self, column: usize, why: impl FnOnce() -> String) {
+    pub(crate) fn doubt_column(&self, decision: Decision, column: usize, why: impl FnOnce() -> String) {
         let mapping = self.mapping;
         self.input.doubt.note(|| {
             let name = &mapping.table.columns()[column].name;
@@ -49,7 +55,7 @@ impl<T: Table> RowStep<'_, '_, T> {
                 false if mapping.is_selection() => format!("{}: {name}: {}", mapping.table.display(), why()),
                 false => format!("column {}.{name}: {}", mapping.table.display(), why()),
             };
-            mapping.bad_record(self.input.record, Reason::Ambiguous, message, Some(column))
+            mapping.undecided(self.input.record, decision, message, Some(column))
         });
     }
 }

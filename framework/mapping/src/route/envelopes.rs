@@ -3,7 +3,8 @@
 //! An envelope is unwrapped unless `unwrap_value` or `unwrap_key` is false. If the option is not set, and a
 //! mapping [may be meant](crate::map::envelopes) to read the envelope itself, the record is bad.
 
-use oncesink_engine::{BadRecord, Reason, Record};
+use oncesink_engine::internal::Decision;
+use oncesink_engine::{BadRecord, Record};
 
 use super::topic::TopicRoutes;
 use crate::decode::document::Document;
@@ -51,7 +52,7 @@ impl<T: Table> TopicRoutes<T> {
             };
 
             let message = self.describe_envelope(&mapping.table, part);
-            Some(mapping.bad_record(record, Reason::Ambiguous, message, None))
+            Some(mapping.undecided(record, Decision::Envelope, message, None))
         })
     }
 

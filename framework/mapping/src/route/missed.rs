@@ -4,7 +4,7 @@
 //! the old values of a deleted row, so its delete has a null, a 0 or an empty string in `region`. Such a
 //! field is *blank*, and such a delete is *hidden*. A truncate has neither a row nor a key.
 
-use oncesink_engine::Reason;
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::path::Path;
 
 use super::step::{RecordResult, RoutedValue, RowAction, RowStep, StepKind};
@@ -144,9 +144,10 @@ impl<T: Table> RoutedValue<'_, '_, T> {
             mapping.table.display()
         );
         if self.matched.is_empty() {
-            return Err(Box::new(mapping.reject(self.record, RecordError::unknown_record(message), None)));
+            let error = RecordError::unknown_record(Decision::MissedTruncate.label(message));
+            return Err(Box::new(mapping.reject(self.record, error, None)));
         }
-        self.doubt.note(|| mapping.bad_record(self.record, Reason::Ambiguous, message, None));
+        self.doubt.note(|| mapping.undecided(self.record, Decision::MissedTruncate, message, None));
         Ok(())
     }
 
@@ -175,7 +176,7 @@ impl<T: Table> RoutedValue<'_, '_, T> {
              \"value.type\" = \"TRUNCATE\" }} before the one without when",
             mapping.table.display()
         );
-        self.doubt.note(|| mapping.bad_record(self.record, Reason::Ambiguous, message, None));
+        self.doubt.note(|| mapping.undecided(self.record, Decision::SkippedTruncate, message, None));
     }
 }
 
@@ -204,7 +205,7 @@ impl<T: Table> RowStep<'_, '_, T> {
              filter on the key. To ignore the deletes of this mapping, which leaves their rows in the table, \
              set delete_events = \"skip\""
         );
-        step.doubt(Reason::Ambiguous, &message);
+        step.doubt(Decision::HiddenDelete, &message);
         None
     }
 }

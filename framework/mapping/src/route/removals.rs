@@ -1,6 +1,6 @@
 //! Notes a doubt if a value would remove data that may have to stay, or keep data that may have to go.
 
-use oncesink_engine::Reason;
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::manual::PLACEHOLDERS;
 use oncesink_engine::internal::path::Path;
 
@@ -53,7 +53,7 @@ impl<T: Table> RoutedValue<'_, '_, T> {
             mapping.table.display(),
             Path::Value(path.to_vec())
         );
-        self.doubt.note(|| mapping.bad_record(self.record, Reason::Ambiguous, message, None));
+        self.doubt.note(|| mapping.undecided(self.record, Decision::NullRows, message, None));
     }
 
     /// Notes a tombstone that passes a mapping by only because it has no value for the condition to test.
@@ -82,7 +82,7 @@ impl<T: Table> RoutedValue<'_, '_, T> {
              To delete that row, set delete = \"tombstone\". To keep it, set delete = \"none\"",
             mapping.table.display()
         );
-        self.doubt.note(|| mapping.bad_record(self.record, Reason::Ambiguous, message, None));
+        self.doubt.note(|| mapping.undecided(self.record, Decision::FilteredTombstone, message, None));
     }
 
     /// Notes a delete or a skip that only a placeholder may have caused.
@@ -101,6 +101,7 @@ impl<T: Table> RoutedValue<'_, '_, T> {
              string. To delete or skip for every string, number and boolean, write matches = ''. \
              See {PLACEHOLDERS}"
         );
-        self.doubt.note(|| self.record.bad_record(Reason::Ambiguous, message));
+        self.doubt
+            .note(|| RecordError::undecided(Decision::Placeholder, message).into_bad_record(self.record));
     }
 }

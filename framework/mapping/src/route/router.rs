@@ -9,6 +9,7 @@
 
 use std::rc::Rc;
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::doubt::Doubt;
@@ -307,7 +308,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         {
             text_decoder.refuse_header(value).map_err(reject)?;
             if self.header_names.as_ref().is_some_and(|names| names.may_be_header(record, value, nth)) {
-                self.doubt.note(|| *reject(RecordError::new(Reason::Ambiguous, HeaderNames::ADVICE)));
+                self.doubt.note(|| *reject(RecordError::undecided(Decision::CsvHeader, HeaderNames::ADVICE)));
             }
         }
 

@@ -1,6 +1,8 @@
 //! Recognizes the snapshot events of Debezium. `map::snapshot` explains why their log position must
 //! not become the version of a row.
 
+use oncesink_engine::internal::Decision;
+
 use crate::route::step::{RowAction, RowStep};
 use crate::table::column::Table;
 use crate::value::Value;
@@ -64,7 +66,7 @@ impl<T: Table> RowStep<'_, '_, T> {
     #[inline]
     pub(crate) fn doubt_hidden_snapshot(&self, column: usize) {
         if self.mapping.has_flattened_statement_position() && self.hides_snapshots() {
-            self.doubt_column(column, || {
+            self.doubt_column(Decision::HiddenSnapshot, column, || {
                 "the event has no __op, so it may be part of a snapshot, whose log position can be higher \
                  than that of a later change. Add op to add.fields in the source connector's \
                  ExtractNewRecordState transform. Until the sink has read the events without it, replace the \

@@ -1,5 +1,6 @@
 //! Splits a value into steps: the rows that each table mapping writes or deletes for it.
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record};
@@ -231,8 +232,8 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                 Some(TruncateAction::Apply) => Some((RowAction::Truncate, None)),
                 Some(TruncateAction::Skip) => None,
                 None => {
-                    return Err(RecordError::new(
-                        Reason::Rejected,
+                    return Err(RecordError::undecided(
+                        Decision::Truncate,
                         "the source's table was truncated. To keep the rows of this table, set truncate = \"skip\". \
                          If it has no other source, set truncate = \"apply\", which deletes all its rows",
                     ));

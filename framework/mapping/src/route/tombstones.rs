@@ -9,6 +9,7 @@
 //! tombstone is bad instead, but only if the row exists.
 
 use oncesink_engine::Reason;
+use oncesink_engine::internal::Decision;
 
 use super::step::{Inference, RoutedValue, RowAction, RowStep, StepKind};
 use super::topic::TableRoute;
@@ -84,7 +85,7 @@ impl<'b, T: Table> RoutedValue<'_, 'b, T> {
             Err(bad) => bad.message,
         };
         if may_be_bad {
-            step.doubt(Reason::LoneTombstone, &describe_lone_tombstone(&obstacle));
+            step.doubt(Decision::LoneTombstone, &describe_lone_tombstone(&obstacle));
         }
         None
     }
@@ -133,7 +134,7 @@ fn unexpected_tombstone<T: Table>(mapping: &Mapping<T>) -> RecordError {
          such record",
         advice_for_deletes(mapping).unwrap_or_default()
     );
-    RecordError::new(Reason::Tombstone, message)
+    RecordError::undecided(Decision::Tombstone, message)
 }
 
 /// Returns how the tombstones of a mapping could delete rows.

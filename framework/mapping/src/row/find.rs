@@ -1,5 +1,6 @@
 //! Finds the value of one column in its source, and converts it.
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::{Reason, Record};
 
 use super::{CachedLookup, RowBuilder};
@@ -363,7 +364,7 @@ impl<'b> RowBuilder<'b> {
                 Ok(None) if !is_left_out => {}
                 Ok(Some(Value::Null)) if coalesce != Some(false) => found = Some(Value::Null),
                 _ if found.is_some() && coalesce.is_none() => {
-                    step.doubt_column(column, || {
+                    step.doubt_column(Decision::HiddenValue, column, || {
                         format!(
                             "a null at one of its field paths hides the value at a later one. Write {} as {{ from = \
                              [...], coalesce = true }} to take that value, or with coalesce = false to take the null",

@@ -1,5 +1,7 @@
 //! Notes a doubt about a value that a column would change, if `init` has only guessed the column's type.
 
+use oncesink_engine::internal::Decision;
+
 use super::RowBuilder;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
@@ -14,7 +16,9 @@ impl<'b> RowBuilder<'b> {
                 self.cells[column].and_then(|cell| mapping.converters[column].guess_loss(cell))
                 && !self.has_schema(step, column)
             {
-                step.doubt_column(column, || mapping.describe_guess_loss(column, loss));
+                step.doubt_column(Decision::GuessedType, column, || {
+                    mapping.describe_guess_loss(column, loss)
+                });
             }
         }
     }

@@ -2,6 +2,8 @@
 //!
 //! A label that the source lacks is no contradiction, because it may be a translation.
 
+use oncesink_engine::internal::Decision;
+
 use super::RowBuilder;
 use crate::decode::json;
 use crate::map::source::ColumnSource;
@@ -48,7 +50,7 @@ impl<'b> RowBuilder<'b> {
 
         let is_used = |column: &&usize| step.action == RowAction::Write || mapping.key.contains(column);
         if let Some(column) = self.moved_labels.1.iter().find(is_used) {
-            step.doubt_column(*column, || MOVED.to_owned());
+            step.doubt_column(Decision::MovedLabel, *column, || MOVED.to_owned());
         }
     }
 }

@@ -3,6 +3,8 @@
 //! Two keys that differ only in what their column drops would become one row, and two such versions would be
 //! equal or change places.
 
+use oncesink_engine::internal::Decision;
+
 use super::RowBuilder;
 use crate::convert::narrowing::Narrowing;
 use crate::route::step::RowStep;
@@ -26,7 +28,9 @@ impl<'b> RowBuilder<'b> {
                 Some(Narrowing::Nanoseconds) => {
                     self.has_nanoseconds |= mapping.merge.version != Some(*column)
                 }
-                Some(loss) => step.doubt_column(*column, || mapping.describe_narrowing(*column, loss)),
+                Some(loss) => step.doubt_column(Decision::NarrowedKey, *column, || {
+                    mapping.describe_narrowing(*column, loss)
+                }),
             }
         }
     }

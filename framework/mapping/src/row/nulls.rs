@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use oncesink_engine::internal::Decision;
+
 use super::RowBuilder;
 use crate::config::FoundField;
 use crate::decode::document::JsonNode;
@@ -40,7 +42,7 @@ impl<'b> RowBuilder<'b> {
 
         for column in &step.mapping.unclearable {
             if self.cells[*column].is_none() && self.is_cleared(step, &(*column..*column + 1)) {
-                step.doubt_column(*column, || {
+                step.doubt_column(Decision::NullObject, *column, || {
                     format!(
                         "its field path leads through a null, but the column is NOT NULL. To keep the stored \
                          value, set optional = false in {}, as in {{ from = \"...\", optional = false }}",
@@ -68,7 +70,7 @@ impl<'b> RowBuilder<'b> {
 
         let keeps = mapping.own_optional(column) == Some(false);
         if !keeps {
-            step.doubt_column(column, || {
+            step.doubt_column(Decision::UnsetMessage, column, || {
                 format!(
                     "a Protobuf message on its field path is not set. In {}, set optional = true to write NULL, \
                      or optional = false to keep the stored value",

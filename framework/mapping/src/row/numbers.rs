@@ -1,5 +1,7 @@
 //! Notes a doubt about a number that its column or parameter would not keep as it is.
 
+use oncesink_engine::internal::Decision;
+
 use super::RowBuilder;
 use crate::decode::json;
 use crate::map::source::ColumnSource;
@@ -16,7 +18,7 @@ impl<'b> RowBuilder<'b> {
         let mapping = step.mapping;
         for column in &mapping.doubles {
             if self.cells[*column].is_some_and(|cell| self.is_changed_by_double(cell)) {
-                step.doubt_column(*column, || {
+                step.doubt_column(Decision::ChangedNumber, *column, || {
                     format!(
                         "a 64-bit float would change this whole number. Use an integer or decimal column, or set \
                          round = true in {}",
@@ -31,7 +33,7 @@ impl<'b> RowBuilder<'b> {
             let mut sources = mapping.sources[*column].iter().flat_map(ColumnSource::each);
             let text = sources.find_map(|source| self.field_of(step, source)?.value.as_text());
             if text.is_some_and(|text| Decimal::parse(text.trim_matches(' ')).is_some()) {
-                step.doubt_column(*column, || {
+                step.doubt_column(Decision::CsvOperand, *column, || {
                     format!(
                         "this CSV value looks like a number, and the SQL gives another result for a text. In {}, \
                          set as = \"number\" or as = \"text\"",

@@ -1,5 +1,7 @@
 //! Builds the two rows of an update from Maxwell or Canal that [changes a key](crate::route::changed_keys).
 
+use oncesink_engine::internal::Decision;
+
 use super::RowBuilder;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
@@ -38,7 +40,7 @@ impl<'b> RowBuilder<'b> {
         };
 
         if let Some(column) = (0..self.cells.len()).find(is_lacking) {
-            step.doubt_column(column, || {
+            step.doubt_column(Decision::IncompleteRow, column, || {
                 format!(
                     "this event changes a key but lacks the column, whose value would be lost with the old \
                      row. If the source has the column, set binlog_row_image = FULL there, and correct this \

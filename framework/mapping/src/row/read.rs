@@ -1,5 +1,6 @@
 //! Reads the fields of a step's row into their slots.
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::path::Path;
 
 use super::RowBuilder;
@@ -66,7 +67,7 @@ impl<'b> RowBuilder<'b> {
         if let Some(flattener) = &mapping.flatten {
             let is_taken = |name: &str| step.is_field_used_elsewhere(name);
             if let Some(clash) = flattener.spread(self.schema, &mut self.fields, self.arena, &is_taken)? {
-                step.doubt_column(clash.column, || describe_clash(step, &clash));
+                step.doubt_column(Decision::FlattenedName, clash.column, || describe_clash(step, &clash));
             }
         }
         Ok(())

@@ -1,5 +1,7 @@
 //! Notes a doubt about a row in which a time would be shifted, because the session has no named zone.
 
+use oncesink_engine::internal::Decision;
+
 use super::RowBuilder;
 use crate::map::mapping::Mapping;
 use crate::map::time_zone::{ZoneCheck, is_shifted_instant};
@@ -25,7 +27,7 @@ impl<'b> RowBuilder<'b> {
                     .is_some_and(|(raw, form)| is_shifted_instant(raw, &form)),
             };
             if is_shifted {
-                step.doubt_column(column, || mapping.describe_shift(check));
+                step.doubt_column(Decision::ShiftedTime, column, || mapping.describe_shift(check));
             }
         }
     }

@@ -1,5 +1,6 @@
 //! Notes a doubt if a record has its own value for the column of a soft delete, and the sink writes another.
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::path::Path;
 
 use super::RowBuilder;
@@ -20,7 +21,7 @@ impl<'b> RowBuilder<'b> {
         };
 
         if !is_accounted_for(step, name) && self.differs_from_cell(step, column, field) {
-            step.doubt_column(column, || {
+            step.doubt_column(Decision::OwnDeleteMark, column, || {
                 format!(
                     "the record has its own value for this column, but the column says whether the sink has applied \
                      a delete. If that field marks deleted rows, test it in delete_when. Otherwise add {name:?} to \

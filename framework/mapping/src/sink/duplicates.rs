@@ -4,6 +4,7 @@
 //! The exception is a *taken ID*: a number that the database has generated for a new row, although another
 //! row has it. That says nothing about the record, so `insert-ignore` must not drop it as a duplicate.
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::manual::DUPLICATE_KEYS;
 use oncesink_engine::{Batch, Failure, Preview, Reason, Record, SinkError};
 
@@ -42,8 +43,8 @@ pub(crate) fn refer_to_manual(error: &mut SinkError) {
 
 /// Marks the failure for a duplicate key as that for a taken ID.
 pub fn blame_taken_id(failure: &mut Failure) {
-    if let Some(data) = &mut failure.data {
-        data.reason = Reason::Ambiguous;
+    if failure.data.is_some() {
+        Decision::TakenId.blame_failure(failure);
         failure.message += &taken_id_advice();
     }
 }
@@ -68,7 +69,7 @@ pub fn blame_taken_ids<T: Table>(
         SinkError::Bad(records) => {
             for bad in records {
                 if is_taken_id(&bad.place.topic, bad.reason, bad.table.as_deref()) {
-                    bad.reason = Reason::Ambiguous;
+                    Decision::TakenId.blame(bad);
                     bad.message += &taken_id_advice();
                 }
             }
@@ -109,7 +110,7 @@ pub(super) fn foresee_taken_id<T: Table>(
                     table.display(),
                     taken_id_advice()
                 );
-                return Err(mapping.bad_record(record, Reason::Ambiguous, message, Some(*column)).into());
+                return Err(mapping.undecided(record, Decision::TakenId, message, Some(*column)).into());
             }
         }
     }

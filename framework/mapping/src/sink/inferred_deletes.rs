@@ -4,6 +4,7 @@
 //! Another topic can begin to write a table at any time, and a topic can get more partitions. The facts are
 //! therefore read in each transaction that has such a delete, and in no other.
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::{Batch, Reason, SinkError};
 
 use super::guards::writes_to_table;
@@ -62,17 +63,16 @@ impl<D: Database, C> TableSink<D, C> {
 pub(super) fn blame_rejected_delete(error: &mut SinkError, batch: &Batch) {
     let SinkError::Failed(failure) = error else { return };
     let Some(record) = batch.records().next().filter(|_| batch.len() == 1) else { return };
-    let Some(data) =
-        failure.data.as_mut().filter(|data| matches!(data.reason, Reason::ForeignKey | Reason::Trigger))
-    else {
+    if !failure.data.as_ref().is_some_and(|data| matches!(data.reason, Reason::ForeignKey | Reason::Trigger))
+    {
         return;
-    };
+    }
 
     if record.value().is_none() {
-        data.reason = Reason::LoneTombstone;
         failure.message = describe_lone_tombstone(&failure.message);
+        Decision::LoneTombstone.blame_failure(failure);
     } else {
-        data.reason = Reason::Ambiguous;
+        Decision::RejectedDelete.blame_failure(failure);
         failure.message += ". The event deletes a row, or changes a key and so deletes its old row. To allow \
             that, set replica = true in the sink's target, which turns off foreign keys and triggers";
     }

@@ -7,10 +7,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::manual::CHANGING_THE_PRIMARY_KEY;
 use oncesink_engine::internal::store::events::TableKeys;
 use oncesink_engine::internal::tables::RecordedKeys;
-use oncesink_engine::{BadRecord, Class, Failure, Reason};
+use oncesink_engine::{BadRecord, Class, Failure};
 
 use super::{Database, TableSink};
 use crate::config::quoting::toml_string;
@@ -61,7 +62,7 @@ impl<D: Database, C> TableSink<D, C> {
                 Some(old) if is_unique(&**table, old) || !self.tables.is_fresh(table) => {
                     let message = mapping
                         .describe_key_change(old, "The old key is still unique, so the records are waiting");
-                    return Err(Failure::new(Class::SickObject, message));
+                    return Err(Failure::new(Class::SickObject, Decision::ChangedPrimaryKey.label(message)));
                 }
                 Some(_) if earlier.replaced.as_ref().is_some_and(|restored| is_same(restored, &new)) => None,
                 Some(old) => Some(old),
@@ -80,9 +81,9 @@ impl<T: Table> Mapping<T> {
     #[cold]
     pub(crate) fn blame_replaced_key(&self, bad: &mut BadRecord) {
         let Some(old) = self.replaced_key.get() else { return };
-        bad.reason = Reason::Ambiguous;
         bad.message =
             self.describe_key_change(old, "This record does not name exactly the fields of the new key");
+        Decision::ChangedPrimaryKey.blame(bad);
     }
 
     fn describe_key_change(&self, old: &[String], effect: &str) -> String {

@@ -6,11 +6,13 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use oncesink_engine::{BadRecord, Batch, Class, Failure, Reason, SinkError, Written};
+use oncesink_engine::internal::Decision;
+use oncesink_engine::{BadRecord, Batch, Class, Failure, SinkError, Written};
 
 use super::changes::BatchChanges;
 use crate::batch::changes::RecordPosition;
 use crate::batch::encode::{missing_rows, none_unmatched};
+use crate::decode::error::RecordError;
 use crate::dialect::mode::Mode;
 use crate::route::tombstones::describe_lone_tombstone;
 use crate::table::column::Table;
@@ -128,7 +130,8 @@ impl<T: Table> BatchSummary<T> {
                 "the table has a row with its key, and only the event shows what to do with that row";
 
             let message = format!("{table}: {}", describe_lone_tombstone(obstacle));
-            Some(BadRecord { table: Some(table), ..record.bad_record(Reason::LoneTombstone, message) })
+            let bad = RecordError::undecided(Decision::LoneTombstone, message).into_bad_record(&record);
+            Some(BadRecord { table: Some(table), ..bad })
         });
         bad_records.collect()
     }

@@ -3,6 +3,7 @@
 //! A case takes the command, the option or the SQL from the output, and compares the table with rows that are
 //! written in the case. `verify` is no reference, because it uses the same mapping as the sink.
 
+mod decisions;
 mod script;
 
 use oncesink_test_support::postgres::Schema as Postgres;

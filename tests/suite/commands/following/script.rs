@@ -13,7 +13,7 @@ use crate::commands::advice::with_reason;
 use crate::harness::{Folder, TestDatabase, writer};
 use crate::mapping::payloads::case::from_hex;
 
-const CONFIG: &str = "oncesink.toml";
+pub(super) const CONFIG: &str = "oncesink.toml";
 
 /// Returns the steps of each case by its name. An indented line continues the previous step.
 pub(super) fn cases() -> BTreeMap<String, Vec<String>> {
@@ -41,13 +41,13 @@ pub(super) async fn run<D: TestDatabase>(name: &str) {
 }
 
 /// What a user has: a topic, a database, a working folder, and the last message.
-struct Session<D> {
+pub(super) struct Session<D> {
     kafka: &'static Kafka,
     database: D,
     folder: Folder,
     /// The name of the topic, the sink and the table.
     name: String,
-    message: String,
+    pub(super) message: String,
     /// The records that are sent together before the next other step.
     unsent: Vec<Record>,
     /// The URL of the registry, and the ID of the schema of all values.
@@ -55,7 +55,7 @@ struct Session<D> {
 }
 
 impl<D: TestDatabase> Session<D> {
-    async fn new() -> Self {
+    pub(super) async fn new() -> Self {
         let kafka = Servers::shared().await.kafka();
         let name = kafka.topic("advice", 1).await;
         let database = D::make("advice").await;
@@ -63,7 +63,7 @@ impl<D: TestDatabase> Session<D> {
         Self { kafka, database, folder, name, message: String::new(), unsent: Vec::new(), schema: None }
     }
 
-    async fn perform(&mut self, step: &str) {
+    pub(super) async fn perform(&mut self, step: &str) {
         let step = self.expand(step);
         let (keyword, argument) = split_word(&step);
         println!("{step}");
@@ -80,6 +80,8 @@ impl<D: TestDatabase> Session<D> {
                 let (group, offset) = split_word(argument);
                 self.kafka.commit_offsets(group, &name, &[(0, offset.parse().expect(offset))]).await;
             }
+            "gap" => drop(self.kafka.produce_aborted(&name, [Record::to(0).value("{}")]).await),
+            "topic" => self.kafka.create_topic(argument, 1, &[]).await,
             "recreate" => {
                 self.kafka.delete_topic(&name).await;
                 self.kafka.create_topic(&name, 1, &[]).await;
@@ -96,9 +98,9 @@ impl<D: TestDatabase> Session<D> {
                 let (file, content) = split_word(argument);
                 self.folder.write(file, content);
             }
-            "option" => self.set_options("", argument),
-            "sink" => self.set_options(&format!("[sinks.{name}]"), argument),
-            "mapping" => self.set_options(&format!("[sinks.{name}.tables.{name}]"), argument),
+            "option" => set_options(&self.folder, "", argument),
+            "sink" => set_options(&self.folder, &format!("[sinks.{name}]"), argument),
+            "mapping" => set_options(&self.folder, &format!("[sinks.{name}.tables.{name}]"), argument),
 
             "run" => drop(self.folder.assert_output(&with_reason(argument), 0, "").await),
             "provoke" => {
@@ -114,6 +116,7 @@ impl<D: TestDatabase> Session<D> {
                 let mut sections = page.text.split("\n## ");
                 self.message = sections.find(|text| text.starts_with(argument)).expect(argument).to_owned();
             }
+            "says" => {}
             "fill" => {
                 let (placeholder, value) = split_word(argument);
                 assert!(self.message.contains(placeholder), "the message has no {placeholder}");
@@ -136,13 +139,7 @@ impl<D: TestDatabase> Session<D> {
             .replace("$RUN", "oncesink run --until-end")
             .replace("$REGISTRY", self.schema.map_or("", |(url, _)| url))
             .replace("$T", &self.name);
-
-        let advice = |marker: &Captures<'_>| {
-            let found = Regex::new(&marker[1]).expect("a pattern").captures(&self.message);
-            let found = found.unwrap_or_else(|| panic!("the message has no {}", &marker[0]));
-            found.get(1).map_or(&found[0], |group| group.as_str()).to_owned()
-        };
-        Regex::new("<<(.+?)>>").expect("a pattern").replace_all(&step, advice).into_owned()
+        with_advice(&step, &self.message)
     }
 
     fn record(&self, argument: &str) -> Record {
@@ -177,14 +174,6 @@ impl<D: TestDatabase> Session<D> {
         self.folder.write(CONFIG, config);
     }
 
-    /// Adds or replaces options in a section of the configuration. Semicolons separate them.
-    fn set_options(&self, heading: &str, options: &str) {
-        let options = format!("{heading}\n{}", options.replace("; ", "\n"));
-        let mut config: Table = self.folder.read(CONFIG).parse().expect("the configuration");
-        merge(&mut config, options.parse().expect(&options));
-        self.folder.write(CONFIG, config.to_string());
-    }
-
     /// Runs the sink to the end of the topic, and compares the table with `COLUMNS => ROW; ROW`.
     async fn assert_rows(&self, argument: &str) {
         self.folder.assert_output("oncesink run --until-end", 0, "").await;
@@ -201,7 +190,25 @@ impl<D: TestDatabase> Session<D> {
     }
 }
 
-fn split_word(text: &str) -> (&str, &str) {
+/// Replaces each `<<pattern>>` of a step with its match in a message.
+pub(super) fn with_advice(step: &str, message: &str) -> String {
+    let advice = |marker: &Captures<'_>| {
+        let found = Regex::new(&marker[1]).expect("a pattern").captures(message);
+        let found = found.unwrap_or_else(|| panic!("the message has no {}:\n{message}", &marker[0]));
+        found.get(1).map_or(&found[0], |group| group.as_str()).to_owned()
+    };
+    Regex::new("<<(.+?)>>").expect("a pattern").replace_all(step, advice).into_owned()
+}
+
+/// Adds or replaces options in a section of the configuration. Semicolons separate them.
+pub(super) fn set_options(folder: &Folder, heading: &str, options: &str) {
+    let options = format!("{heading}\n{}", options.replace("; ", "\n"));
+    let mut config: Table = folder.read(CONFIG).parse().expect("the configuration");
+    merge(&mut config, options.parse().expect(&options));
+    folder.write(CONFIG, config.to_string());
+}
+
+pub(super) fn split_word(text: &str) -> (&str, &str) {
     text.split_once(' ').map_or((text, ""), |(word, rest)| (word, rest.trim_start()))
 }
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use oncesink::internal::PartitionTail;
+use oncesink::internal::{Decision, PartitionTail};
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::store::Store;
 use oncesink::{
@@ -108,6 +108,9 @@ async fn write_and_check<W: CaseDatabase>(name: &str, case: &Case, size: usize, 
         .collect();
     found.sort_unstable();
     assert_eq!(found, expected.bad, "{context}: bad records: {messages:#?}");
+    for bad in bad.iter().filter(|bad| !bad.reason.is_skippable()) {
+        assert!(Decision::named_in(&bad.message).is_some(), "{context}: no decision is named: {bad}");
+    }
     for advice in &expected.advice {
         assert!(
             messages.iter().any(|message| message.contains(advice)),

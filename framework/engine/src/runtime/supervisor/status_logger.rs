@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use crate::clients::kafka::PartitionBounds;
 use crate::config::SinkConfig;
 use crate::model::custom_sink::stray_commit;
+use crate::model::decision::Decision;
 use crate::model::record::TopicPartition;
 use crate::runtime::supervisor::catch_up::CatchUpTracker;
 use crate::runtime::supervisor::live::LiveSink;
@@ -250,7 +251,8 @@ impl StatusLogger {
             line += &format!(".\n  To resume all stopped and paused partitions of the topic, run: {resume}");
         }
         stop.others.push(partition);
-        tracing::error!(topic, partition, offset, "{line}");
+        let decision = Decision::named_in(reason).map(Decision::name);
+        tracing::error!(topic, partition, offset, decision, "{line}");
         true
     }
 
@@ -303,6 +305,7 @@ impl StatusLogger {
                     topic,
                     partition,
                     offset = stored,
+                    decision = Decision::named_in(&halt.reason).map(Decision::name),
                     "{place}{at} stopped: {}. {flow}. Offset {offset} and later records have not been \
                      written.\n  After fixing the table or the producer, run: {to_resume}\n  A change of the \
                      configuration or of your own code needs a restart of the sink.{or_dead_letter}\n  To \

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use crate::model::decision::Decision;
 use crate::model::diagnostic::Diagnostic;
 use crate::model::error::BadRecord;
 use crate::model::settings::OnBadRecord;
@@ -105,6 +106,7 @@ fn line(policy: OnBadRecord, bad: &BadRecord) {
         partition = bad.place.partition,
         offset = bad.offset,
         reason = bad.code(),
+        decision = Decision::named_in(&bad.message).map(Decision::name),
         table = bad.table.as_deref(),
         column = bad.column.as_deref(),
         "{}@{} {what}: {}",

@@ -22,6 +22,7 @@ use super::{
 use crate::clients::schemas::Schemas;
 use crate::model::batch::Part;
 use crate::model::custom_sink::AfterCommitQueue;
+use crate::model::decision::Decision;
 use crate::model::error::{Class, Failure};
 use crate::model::hazards::refuse_own_hazards;
 use crate::model::inbox::{self, DedupeOptions};
@@ -351,7 +352,11 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             let hash = self.first_with_message.hasher().hash_one(&bad.message);
             match *self.first_with_message.entry(hash).or_insert(offset) {
                 first if first == offset => bad.message.shrink_to_fit(),
-                first => bad.message = format!("as at offset {first}"),
+                first => {
+                    let same = format!("as at offset {first}");
+                    bad.message =
+                        Decision::named_in(&bad.message).map_or(same.clone(), |known| known.label(&same));
+                }
             }
         }
         self.report.left.insert((place.clone(), offset), obstacle);

@@ -7,6 +7,7 @@ use crate::config::quoting::toml_key;
 use crate::config::{RecordFilter, TruncateAction, WriteMode};
 use crate::config::{TombstoneAction, UnknownFields};
 use crate::convert::options::EpochUnitOption;
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::path::Path;
 
 impl RawSection {
@@ -36,12 +37,12 @@ impl RawSection {
             return Ok(());
         }
         let entry = format!("columns.{}", toml_key(name));
-        Err(format!(
+        Err(Decision::CollectedFields.label(format_args!(
             "unknown_fields = \"column:{name}\" does not say what an update does to the fields that earlier records \
              have stored. To keep them, set unknown_fields = \"merge:{name}\". If every record is complete, set \
              optional = true in {entry}. To replace them only if a record has an unknown field, set optional = false \
              there"
-        ))
+        )))
     }
 
     /// Checks the option `delete_when`.

@@ -1,5 +1,7 @@
 //! Checks the options of a table mapping against the rules of its write mode.
 
+use oncesink_engine::internal::Decision;
+
 use crate::config::{TableMappingSection, TombstoneAction};
 use crate::dialect::capability::{self, OptionRule};
 use crate::dialect::mode::Mode;
@@ -9,10 +11,10 @@ use crate::dialect::mode::Mode;
 pub(super) fn check(section: &TableMappingSection, implied: bool) -> Result<(), String> {
     let (mode, rules) = (section.mode.name(), capability::rules(section.mode));
     if rules.delete == OptionRule::Must && section.delete.is_none() && !implied {
-        return Err(format!(
+        return Err(Decision::Tombstone.label(format_args!(
             "mode = {mode:?} needs the option delete, for tombstones (records without a value); set delete \
              = \"tombstone\" to delete the row with their key, or delete = \"none\" to skip them"
-        ));
+        )));
     }
 
     if rules.key == OptionRule::Not && !section.key.is_empty() {

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::manual::PARTLY_READ_OBJECTS;
 use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
@@ -10,6 +11,7 @@ use oncesink_engine::{BadRecord, Reason};
 use super::Search;
 use crate::config::FieldPath;
 use crate::config::quoting::toml_string;
+use crate::decode::error::RecordError;
 use crate::route::step::RecordResult;
 use crate::table::column::Table;
 
@@ -39,19 +41,25 @@ impl<T: Table> Search<'_, '_, T> {
                  {PARTLY_READ_OBJECTS})",
                 listed(rejected)
             );
-            return Err(Box::new(self.bad_record(Reason::UnknownField, message, &rejected[0])));
+            return Err(Box::new(
+                self.bad_record(RecordError::new(Reason::UnknownField, message), &rejected[0]),
+            ));
         }
 
         if !undecided.is_empty() {
-            let describe = || self.bad_record(Reason::UnreadField, self.describe(undecided), &undecided[0]);
-            self.step.input.doubt.note(describe);
+            self.step.input.doubt.note(|| {
+                self.bad_record(
+                    RecordError::undecided(Decision::UnreadField, self.describe(undecided)),
+                    &undecided[0],
+                )
+            });
         }
         Ok(())
     }
 
     /// The first field is reported as the column, so that dead letters can be counted by it.
-    fn bad_record(&self, reason: Reason, message: String, first: &[String]) -> BadRecord {
-        let mut bad = self.step.mapping.bad_record(self.step.input.record, reason, message, None);
+    fn bad_record(&self, error: RecordError, first: &[String]) -> BadRecord {
+        let mut bad = self.step.mapping.reject(self.step.input.record, error, None);
         bad.column = Some(names::kept(&first.join(".")));
         bad
     }

@@ -1,0 +1,646 @@
+//! Lists every [`Decision`]. The manual's reference page is generated from this list, in its order.
+
+use super::{DecisionAnswer, DecisionScope};
+use crate::util::manual::{self, ManualSection};
+
+macro_rules! decisions {
+    ($($variant:ident {
+        name: $name:literal,
+        scope: $scope:ident,
+        situation: $situation:literal,
+        options: [$($option:literal),*],
+        answers: [$($action:literal => $effect:literal,)+],
+        manual: $manual:ident,
+    })+) => {
+        /// A cause for which a record or a table mapping needs the user's choice.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+        pub enum Decision {
+            $(#[doc = $situation] $variant,)+
+        }
+
+        impl Decision {
+            /// Every decision.
+            pub const ALL: &[Self] = &[$(Self::$variant),+];
+
+            /// Returns the stable name that messages and JSON show.
+            pub const fn name(self) -> &'static str {
+                match self { $(Self::$variant => $name,)+ }
+            }
+
+            /// Returns what waits for the decision.
+            pub const fn scope(self) -> DecisionScope {
+                match self { $(Self::$variant => DecisionScope::$scope,)+ }
+            }
+
+            /// Describes when the decision is needed, in Markdown.
+            pub const fn situation(self) -> &'static str {
+                match self { $(Self::$variant => $situation,)+ }
+            }
+
+            /// Returns the options that its answers set.
+            pub const fn options(self) -> &'static [&'static str] {
+                match self { $(Self::$variant => &[$($option),*],)+ }
+            }
+
+            /// Returns its answers, in the order in which its message gives them.
+            pub const fn answers(self) -> &'static [DecisionAnswer] {
+                match self { $(Self::$variant => &[$(DecisionAnswer { action: $action, effect: $effect }),+],)+ }
+            }
+
+            /// Returns the section of the manual that explains its subject.
+            pub const fn manual(self) -> ManualSection {
+                match self { $(Self::$variant => manual::$manual,)+ }
+            }
+        }
+    };
+}
+
+decisions! {
+    // Fields and values
+    Envelope {
+        name: "envelope",
+        scope: Record,
+        situation: "A value or a key has a Kafka Connect envelope. A column reads `schema` or `payload`, \
+            and no field of the payload fills a column.",
+        options: ["unwrap_value", "unwrap_key"],
+        answers: [
+            "Set `unwrap_value` or `unwrap_key` to `false`."
+                => "The columns read the envelope itself.",
+            "Set it to `true`."
+                => "The columns read the payload. Envelopes that the table already has stay as they are.",
+        ],
+        manual: STORING_ENVELOPES,
+    }
+
+    UnreadField {
+        name: "unread_field",
+        scope: Record,
+        situation: "Nothing reads a field beside `rows`, or in an object of which other fields are read.",
+        options: ["columns", "exclude"],
+        answers: [
+            "Map the field in `columns`."
+                => "Its column gets the value.",
+            "List it in `exclude`."
+                => "The rows are written without it.",
+        ],
+        manual: PARTLY_READ_OBJECTS,
+    }
+
+    HiddenValue {
+        name: "hidden_value",
+        scope: Record,
+        situation: "A column has a list of field paths. One of them has a null, and a later one has a \
+            value.",
+        options: ["coalesce"],
+        answers: [
+            "Set the column's `coalesce = true`."
+                => "The column gets the later value.",
+            "Set `coalesce = false`."
+                => "The column gets NULL.",
+        ],
+        manual: ALTERNATIVE_PATHS,
+    }
+
+    NullObject {
+        name: "null_object",
+        scope: Record,
+        situation: "The field path of a NOT NULL column leads through a null, in a mapping that updates \
+            rows.",
+        options: ["optional"],
+        answers: [
+            "Set the column's `optional = false`."
+                => "The column keeps its stored value.",
+        ],
+        manual: NULL_OBJECTS,
+    }
+
+    UnsetMessage {
+        name: "unset_message",
+        scope: Record,
+        situation: "A field path leads through a Protobuf message that is not set, in a mapping that \
+            updates rows. That can mean a removal, or no change.",
+        options: ["optional"],
+        answers: [
+            "Set the column's `optional = true`."
+                => "The column gets NULL.",
+            "Set `optional = false`."
+                => "The column keeps its stored value.",
+        ],
+        manual: NULL_OBJECTS,
+    }
+
+    FlattenedName {
+        name: "flattened_name",
+        scope: Record,
+        situation: "`flatten` gives a nested field the name of a column that another field is meant to \
+            fill.",
+        options: ["columns"],
+        answers: [
+            "Write the nested field's path in the column's entry."
+                => "The column gets the nested field.",
+            "Map the nested field to another column."
+                => "Each field has its own column.",
+        ],
+        manual: NESTED_OBJECTS,
+    }
+
+    ChangedNumber {
+        name: "changed_number",
+        scope: Record,
+        situation: "A 64-bit float column would change a whole number.",
+        options: ["round"],
+        answers: [
+            "Use an integer or decimal column."
+                => "The number is stored exactly.",
+            "Set the column's `round = true`."
+                => "The column gets the nearest float.",
+        ],
+        manual: ROUNDING_NUMBERS,
+    }
+
+    GuessedType {
+        name: "guessed_type",
+        scope: Record,
+        situation: "`init` has guessed the type of a column, and that type would change a value, such as a \
+            code with a leading zero.",
+        options: ["as", "round", "zone"],
+        answers: [
+            "Give the column a text type."
+                => "The value is stored as it is.",
+            "Confirm the type with the option that the message names."
+                => "The value is converted.",
+        ],
+        manual: GUESSED_TYPES,
+    }
+
+    ShiftedTime {
+        name: "shifted_time",
+        scope: MappingOrRecord,
+        situation: "The sink's sessions use UTC, and the database or the mapping has another time zone. A \
+            default, a trigger or a SQL parameter would therefore store a shifted time.",
+        options: ["session_time_zone"],
+        answers: [
+            "Set the target's `session_time_zone` to that zone."
+                => "The rows get local times.",
+            "Set it to `\"UTC\"`."
+                => "The rows get times in UTC.",
+        ],
+        manual: ANOTHER_TIME_ZONE,
+    }
+
+    CsvHeader {
+        name: "csv_header",
+        scope: Record,
+        situation: "At least half of the values in a CSV line are names in `fields`, so it may be a header \
+            that differs from that list.",
+        options: ["fields", "header"],
+        answers: [
+            "Put its names into `fields`, and set `header = \"skip\"`."
+                => "The header is dropped, and the later lines are read in its order.",
+            "Drop it with a mapping that has `mode = \"skip\"`."
+                => "The later lines are read in the order of `fields`, which must be that of the header.",
+            "Set `header = \"none\"`."
+                => "The line becomes a row.",
+        ],
+        manual: HEADER_LINES,
+    }
+
+    CsvOperand {
+        name: "csv_operand",
+        scope: Record,
+        situation: "SQL computes with a CSV value or compares it, and the value looks like a number.",
+        options: ["as"],
+        answers: [
+            "Set the parameter's `as = \"number\"`."
+                => "The statement gets a number.",
+            "Set `as = \"text\"`."
+                => "The statement gets a text.",
+        ],
+        manual: CUSTOM_SQL,
+    }
+
+    // Excluded and collected fields
+    CollectedFields {
+        name: "collected_fields",
+        scope: Mapping,
+        situation: "A mapping that updates rows has `unknown_fields = \"column:NAME\"`, and does not say \
+            what becomes of the fields that earlier records have stored there.",
+        options: ["unknown_fields", "optional"],
+        answers: [
+            "Set `unknown_fields = \"merge:NAME\"`."
+                => "They stay, unless a record has a field of the same name.",
+            "Set the column's `optional = true`."
+                => "Every record replaces them.",
+            "Set `optional = false`."
+                => "Only a record with an unknown field replaces them.",
+        ],
+        manual: COLLECTING_FIELDS,
+    }
+
+    ExcludedColumn {
+        name: "excluded_column",
+        scope: Mapping,
+        situation: "An entry of `exclude` names a column, and another column stores the whole value.",
+        options: ["keep", "exclude"],
+        answers: [
+            "List the entry in the other column's `keep`."
+                => "That column stores the field.",
+            "Write the entry as `row.NAME`."
+                => "No column stores the field.",
+        ],
+        manual: EXCLUDING_FIELDS,
+    }
+
+    UncutValue {
+        name: "uncut_value",
+        scope: Mapping,
+        situation: "A column stores a value as bytes or plain text, out of which excluded fields cannot be \
+            cut.",
+        options: ["keep"],
+        answers: [
+            "Store the value as JSON."
+                => "The column lacks the excluded fields.",
+            "List the entries in the column's `keep`."
+                => "The column stores the excluded fields too.",
+        ],
+        manual: EXCLUDING_FIELDS,
+    }
+
+    DeepValue {
+        name: "deep_value",
+        scope: Record,
+        situation: "A value is nested too deeply for its excluded fields to be cut out.",
+        options: ["keep"],
+        answers: [
+            "List the entry in the column's `keep`."
+                => "The column stores the excluded fields too, for every record.",
+        ],
+        manual: EXCLUDING_FIELDS,
+    }
+
+    // Keys
+    NarrowedKey {
+        name: "narrowed_key",
+        scope: Record,
+        situation: "A key or version column would store a time or a number less exactly than the record has \
+            it. Different keys could share a row, or an older record could win.",
+        options: ["round"],
+        answers: [
+            "Give the column the type that the message names."
+                => "The value is stored exactly. Keys that were narrowed before may no longer match.",
+            "Set the column's `round = true`."
+                => "The value is narrowed.",
+        ],
+        manual: KEY_COLUMNS,
+    }
+
+    ChangedPrimaryKey {
+        name: "changed_primary_key",
+        scope: MappingOrRecord,
+        situation: "A mapping has no `key`, and the primary key of its table has changed.",
+        options: ["key"],
+        answers: [
+            "Set `key` to the old columns."
+                => "Records find their rows as before.",
+            "Set `key` to the new columns."
+                => "Records find their rows by the new primary key.",
+        ],
+        manual: CHANGING_THE_PRIMARY_KEY,
+    }
+
+    TakenId {
+        name: "taken_id",
+        scope: Record,
+        situation: "With `insert-ignore`, the database generates an ID that another row has. The record may \
+            therefore be new.",
+        options: [],
+        answers: [
+            "Move the sequence past the highest ID, or widen the column if its numbers have run out."
+                => "The record gets a row with a new ID.",
+        ],
+        manual: DUPLICATE_KEYS,
+    }
+
+    KeySpelling {
+        name: "key_spelling",
+        scope: Record,
+        situation: "A copy in MySQL or MariaDB has a row whose key differs from that of an event only in \
+            case, accents or trailing spaces.",
+        options: [],
+        answers: [
+            "Give the key column a binary collation."
+                => "Each spelling has its own row.",
+            "If the source is MySQL, add `source.connector` to `add.fields` there."
+                => "Events with that field change the row of either spelling.",
+        ],
+        manual: COPY_IN_MYSQL,
+    }
+
+    // Deletes
+    Tombstone {
+        name: "tombstone",
+        scope: MappingOrRecord,
+        situation: "A mapping does not say what a record without a value does.",
+        options: ["delete"],
+        answers: [
+            "Set `delete = \"tombstone\"`, in a mapping that writes by key."
+                => "The row with the record's key is deleted.",
+            "Set `delete = \"none\"`."
+                => "The record is skipped, and the row stays.",
+        ],
+        manual: HANDLING_TOMBSTONES,
+    }
+
+    FilteredTombstone {
+        name: "filtered_tombstone",
+        scope: Record,
+        situation: "A tombstone passes by a mapping that updates rows, because it has no value for `when` \
+            to test.",
+        options: ["delete"],
+        answers: [
+            "Set `delete = \"tombstone\"`."
+                => "The row with the record's key is deleted.",
+            "Set `delete = \"none\"`."
+                => "The row stays.",
+        ],
+        manual: CONDITIONS,
+    }
+
+    NullRows {
+        name: "null_rows",
+        scope: Record,
+        situation: "A record has a null on or above the path in `rows`, which may mean that its rows were \
+            removed.",
+        options: ["null_rows"],
+        answers: [
+            "Set `null_rows = \"keep\"`."
+                => "The stored rows stay.",
+            "Set `null_rows = \"delete\"`."
+                => "The stored rows are deleted.",
+        ],
+        manual: RECORDS_WITHOUT_ROWS,
+    }
+
+    Placeholder {
+        name: "placeholder",
+        scope: Record,
+        situation: "`exists = true` would delete a row or skip a record because of a value that may stand \
+            for none, such as 0, `false` or an empty string.",
+        options: ["delete_when", "when"],
+        answers: [
+            "Test the value instead."
+                => "A record with the placeholder is written.",
+            "Write `matches = ''`."
+                => "Every string, number and boolean deletes or skips.",
+        ],
+        manual: PLACEHOLDERS,
+    }
+
+    PlaceholderExpiry {
+        name: "placeholder_expiry",
+        scope: Record,
+        situation: "In Redis, `expire_at` receives a time on or before 1970-01-01, which may stand for no \
+            expiry.",
+        options: ["when", "command"],
+        answers: [
+            "Use `when` to give such records an operation without `expire_at`."
+                => "The key is written, and does not expire.",
+            "Give them the command `del`."
+                => "The key is deleted.",
+        ],
+        manual: EXPIRY,
+    }
+
+    OwnDeleteMark {
+        name: "own_delete_mark",
+        scope: Record,
+        situation: "A record has its own value for the column of a soft delete, and the sink would write \
+            another.",
+        options: ["delete_when", "exclude"],
+        answers: [
+            "Test the field in `delete_when`."
+                => "The record marks its row as deleted.",
+            "List the field in `exclude`."
+                => "The row is written as one that is not deleted.",
+        ],
+        manual: SOFT_DELETES,
+    }
+
+    // Debezium's change events
+    Truncate {
+        name: "truncate",
+        scope: Record,
+        situation: "The source's table was truncated.",
+        options: ["truncate"],
+        answers: [
+            "Set `truncate = \"skip\"`."
+                => "The rows stay.",
+            "Set `truncate = \"apply\"`."
+                => "All rows of the table are deleted. Redis does not support this.",
+        ],
+        manual: TRUNCATE_EVENTS,
+    }
+
+    MissedTruncate {
+        name: "missed_truncate",
+        scope: Record,
+        situation: "The source's table was truncated, but the event has no key or row for `when` to test. \
+            If no mapping takes it, its code is `unknown_record`.",
+        options: ["truncate"],
+        answers: [
+            "Set `truncate = \"skip\"`."
+                => "The rows stay until you delete them.",
+        ],
+        manual: FILTERING_CHANGE_EVENTS,
+    }
+
+    HiddenDelete {
+        name: "hidden_delete",
+        scope: Record,
+        situation: "A delete event lacks the value that `when` tests, and cannot be applied by its key \
+            alone.",
+        options: ["when", "delete_events"],
+        answers: [
+            "Set `REPLICA IDENTITY FULL` on the source table."
+                => "Later events have the value, and delete their rows.",
+            "Filter on the key."
+                => "The event deletes its row.",
+            "Set `delete_events = \"skip\"`."
+                => "The rows of all delete events stay.",
+        ],
+        manual: FILTERING_CHANGE_EVENTS,
+    }
+
+    LoneTombstone {
+        name: "lone_tombstone",
+        scope: Record,
+        situation: "Compaction may have removed the delete event before a tombstone, which cannot take its \
+            place.",
+        options: ["delete_events"],
+        answers: [
+            "Delete the row yourself, if the source no longer has it."
+                => "The tombstone then finds no row, and is skipped.",
+            "Set `delete_events = \"apply-only\"`."
+                => "The rows of all such tombstones stay.",
+        ],
+        manual: COMPACTED_TOPICS,
+    }
+
+    HiddenSnapshot {
+        name: "hidden_snapshot",
+        scope: Record,
+        situation: "`newer` names a log position, but a flattened event does not say whether it is part of \
+            a snapshot.",
+        options: ["newer", "mode"],
+        answers: [
+            "Add `op` to `add.fields` at the source."
+                => "Later events are compared by their positions, unless they are part of a snapshot.",
+            "Replace `newer` with `mode = \"upsert\"`."
+                => "Events are applied in the order of their partition, even older ones.",
+        ],
+        manual: SNAPSHOTS_AND_VERSIONS,
+    }
+
+    LostCascade {
+        name: "lost_cascade",
+        scope: Record,
+        situation: "An event from MySQL deletes a row, and replica mode has turned off the `ON DELETE` \
+            action of a foreign key to it. MySQL may not log the changes of that action.",
+        options: ["source_cascades"],
+        answers: [
+            "Set `source_cascades = \"logged\"` if the source logs them."
+                => "The row is deleted, and the child rows follow their own events.",
+            "Set it to `\"children-first\"` if the application changes the child rows itself."
+                => "The effect is the same.",
+        ],
+        manual: MYSQL_SOURCE,
+    }
+
+    ObjectInCopy {
+        name: "object_in_copy",
+        scope: Mapping,
+        situation: "A copy has a trigger or a foreign key that would make it differ from its source.",
+        options: ["replica", "accept_in_copy"],
+        answers: [
+            "Set the target's `replica = true`."
+                => "The sink fires no ordinary trigger and no foreign key, even if one of them masks data.",
+            "List the object in `accept_in_copy`."
+                => "It stays in effect.",
+            "Drop the object."
+                => "The rows are written as the events have them.",
+        ],
+        manual: OBJECTS_THAT_SPOIL_A_COPY,
+    }
+
+    InheritedTable {
+        name: "inherited_table",
+        scope: Mapping,
+        situation: "A sink copies both a table and one that inherits from it, so rows can be copied twice.",
+        options: ["accept_in_copy", "topics"],
+        answers: [
+            "Snapshot the parent with `ONLY`, and list the heir in `accept_in_copy`."
+                => "Each table gets its own rows.",
+            "If the parent has no rows of its own, remove its topic."
+                => "Only the heir is written.",
+        ],
+        manual: OBJECTS_THAT_SPOIL_A_COPY,
+    }
+
+    // Maxwell and Canal
+    ChangedKeyOrder {
+        name: "changed_key_order",
+        scope: Record,
+        situation: "An event changes a key in a topic with several partitions, so the events of the two \
+            keys may be written out of order.",
+        options: ["partitioned_by_table"],
+        answers: [
+            "Have the producer partition the events by table, and set `partitioned_by_table = true`."
+                => "The old row is deleted, and the new one is written.",
+        ],
+        manual: CHANGED_KEYS,
+    }
+
+    ChangedKeyCascade {
+        name: "changed_key_cascade",
+        scope: Record,
+        situation: "An event changes a key, and deleting its old row would fire the `ON DELETE` action of a \
+            foreign key.",
+        options: ["replica"],
+        answers: [
+            "Drop the foreign key."
+                => "The row gets its new key, and the rows that refer to it keep the old one.",
+            "Set the target's `replica = true`."
+                => "The effect is the same, but the sink fires no foreign key and no ordinary trigger.",
+        ],
+        manual: CHANGED_KEYS,
+    }
+
+    RejectedDelete {
+        name: "rejected_delete",
+        scope: Record,
+        situation: "A foreign key or a trigger rejects a delete that the sink has inferred, such as that of \
+            the old row of a changed key.",
+        options: ["replica"],
+        answers: [
+            "Set the target's `replica = true`."
+                => "The row is deleted. The sink fires no foreign key and no ordinary trigger.",
+        ],
+        manual: CHANGED_KEYS,
+    }
+
+    IncompleteRow {
+        name: "incomplete_row",
+        scope: Record,
+        situation: "An event changes a key but lacks a column, whose value would be lost with the old row.",
+        options: ["exclude", "optional"],
+        answers: [
+            "Set `binlog_row_image = FULL` at the source, and correct this row yourself."
+                => "Later events have all columns.",
+            "List the column in `exclude`."
+                => "No event writes the column.",
+            "Set the column's `optional = true`."
+                => "The new row has NULL there.",
+        ],
+        manual: CHANGED_KEYS,
+    }
+
+    UnpairedOldRows {
+        name: "unpaired_old_rows",
+        scope: Record,
+        situation: "The field `old` of an event has a key column, but not one entry for each row, so it is \
+            unknown which key has changed.",
+        options: [],
+        answers: [
+            "Correct the rows yourself, and `skip` the record."
+                => "The record changes nothing, and the partition continues.",
+        ],
+        manual: CHANGED_KEYS,
+    }
+
+    MovedLabel {
+        name: "moved_label",
+        scope: Record,
+        situation: "An event from Canal declares an entry of `labels` at another position.",
+        options: ["labels"],
+        answers: [
+            "Set `labels` to the order that the event declares."
+                => "The column gets the label that the source has.",
+        ],
+        manual: MYSQL_TYPES,
+    }
+
+    SkippedTruncate {
+        name: "skipped_truncate",
+        scope: Record,
+        situation: "Canal reports a `TRUNCATE` of a table that has a mapping, and only the final `mode = \
+            \"skip\"` takes it.",
+        options: ["when"],
+        answers: [
+            "Delete the rows yourself, and `skip` the record."
+                => "The table is empty, like its source.",
+            "Add a mapping that skips every `TRUNCATE`."
+                => "The rows stay.",
+        ],
+        manual: CHANGES_THAT_A_COPY_MISSES,
+    }
+}
