@@ -7,6 +7,7 @@ mod conditions;
 mod equivalent_mappings;
 mod every_value;
 mod history;
+mod idle_options;
 mod last_record;
 mod new_fields;
 mod omitted_nulls;
