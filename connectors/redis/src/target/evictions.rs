@@ -13,7 +13,7 @@
 
 use oncesink_engine::config::SinkSection;
 use oncesink_engine::internal::entries::partition_keys;
-use oncesink_engine::internal::manual::KEYS_WITH_AN_EXPIRY;
+use oncesink_engine::internal::manual::EVICTIONS;
 use oncesink_engine::{Failure, command_hints};
 use redis::Cmd;
 
@@ -82,7 +82,7 @@ impl EvictionGuard {
         if found.unjudged > 0 {
             tracing::warn!(
                 "Redis was restarted or replaced, or its statistics were reset, and it already counts {} evicted \
-                 keys. The sink continues, but the keys of {} may be incomplete. See {KEYS_WITH_AN_EXPIRY}",
+                 keys. The sink continues, but the keys of {} may be incomplete. See {EVICTIONS}",
                 found.unjudged,
                 self.operations
             );
@@ -116,9 +116,9 @@ impl EvictionGuard {
         let Self { operations, sink, .. } = self;
         let accept = command_hints::command(format_args!("resume {sink} --accept-damage --reason \"...\""));
         Err(refused(format!(
-            "Redis has evicted {evicted} of its keys, so the keys of {operations} may be incomplete. Give the \
-             server more memory, or set its maxmemory-policy to noeviction. To rebuild the keys, see \
-             {KEYS_WITH_AN_EXPIRY}. To continue with them as they are, run: {accept}"
+            "Redis has evicted at least {evicted} of its keys, so the keys of {operations} may be incomplete. Give \
+             the server more memory, or set its maxmemory-policy to noeviction. To rebuild the keys, see \
+             {EVICTIONS}. To continue with them as they are, run: {accept}"
         )))
     }
 }

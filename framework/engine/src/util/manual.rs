@@ -77,7 +77,7 @@ sections! {
     EXPIRY: "guides/redis.md", Heading("Expiry");
     EXPIRY_FROM_THE_RECORD: "guides/redis.md", Anchor("an-expiry-from-the-record");
     REDIS_SERVERS: "guides/redis-servers.md", Whole;
-    KEYS_WITH_AN_EXPIRY: "guides/redis-servers.md", Anchor("keys-with-an-expiry");
+    EVICTIONS: "guides/redis-servers.md", Anchor("evictions");
     SCHEMA_FILES: "guides/schema-files.md", Whole;
     CUSTOM_SQL: "guides/sums-and-custom-sql.md", Whole;
     ANOTHER_TIME_ZONE: "guides/time-zones.md", Heading("If the database has another zone");

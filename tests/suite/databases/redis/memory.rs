@@ -30,7 +30,7 @@ async fn an_eviction_stops_counters_beyond_a_restart_until_they_are_rebuilt() {
     wait_for_log(&process, "with an earlier expiry").await;
     pipeline.wait_for_views("home", 10).await;
     pipeline.redis.execute(&["CONFIG", "SET", "maxmemory", "1"]);
-    wait_for_log(&process, "Redis has evicted 1 of its keys").await;
+    wait_for_log(&process, "Redis has evicted at least 1 of its keys").await;
 
     // The stop was stored on the full server. Free memory, new processes and another policy do not end it.
     process.terminate();
@@ -39,7 +39,7 @@ async fn an_eviction_stops_counters_beyond_a_restart_until_they_are_rebuilt() {
     pipeline.produce("home", 0..1).await;
     pipeline.expect("run --until-end", false, &["resume views --accept-damage"]).await;
     pipeline.redis.execute(&["CONFIG", "SET", "maxmemory-policy", "noeviction"]);
-    pipeline.expect("check", false, &["Redis has evicted 1 of its keys"]).await;
+    pipeline.expect("check", false, &["Redis has evicted at least 1 of its keys"]).await;
     assert_eq!(pipeline.views("home"), 0);
 
     // Counters without an expiry cannot have been evicted.
@@ -87,7 +87,7 @@ async fn a_restart_or_a_lower_count_sets_a_new_baseline() {
     pipeline.redis.execute(&["CONFIG", "RESETSTAT"]);
     pipeline.expect("check", true, &[]).await;
     evict(&pipeline);
-    pipeline.expect("check", false, &["Redis has evicted 1 of its keys"]).await;
+    pipeline.expect("check", false, &["Redis has evicted at least 1 of its keys"]).await;
     pipeline.expect(ACCEPT, true, &[]).await;
 
     pipeline.redis.restart();
@@ -96,9 +96,9 @@ async fn a_restart_or_a_lower_count_sets_a_new_baseline() {
 
     // A start that is refused stores the stop too.
     evict(&pipeline);
-    pipeline.expect("run --until-end", false, &["Redis has evicted 1 of its keys"]).await;
+    pipeline.expect("run --until-end", false, &["Redis has evicted at least 1 of its keys"]).await;
     pipeline.redis.restart();
-    pipeline.expect("run --until-end", false, &["Redis has evicted 1 of its keys"]).await;
+    pipeline.expect("run --until-end", false, &["Redis has evicted at least 1 of its keys"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
