@@ -11,7 +11,7 @@ use oncesink::Topics;
 use oncesink::config::SinkSection;
 use oncesink::internal::kafka::{GroupMember, GroupMembers, Monitor};
 use oncesink::internal::store::StoredState;
-use oncesink::internal::store::halts::{ASSIGNED_TO, group_conflict};
+use oncesink::internal::store::halts::{ASSIGNED_TO, group_conflict, group_in_use};
 use oncesink::store::operator_rules::StatusRow;
 
 use crate::commands::CommandContext;
@@ -36,14 +36,15 @@ pub(crate) async fn find(context: &CommandContext, monitor: &Monitor, sink: &Sin
         let rows = store.status(&sink.group).await.ok()?;
         let member = *foreign_members(&group, &rows, &topics).first()?;
         if is_confirmed {
-            return Some(message(&sink.group, member));
+            let member = format!("{} at {}", member.client_id, member.host);
+            return Some(if rows.is_empty() {
+                group_in_use(&sink.name, &sink.group, &member)
+            } else {
+                group_conflict(&sink.group, &member)
+            });
         }
         tokio::time::sleep(POLL_EVERY).await;
     }
-}
-
-pub(crate) fn message(group: &str, member: &GroupMember) -> String {
-    group_conflict(group, &format!("{} at {}", member.client_id, member.host))
 }
 
 /// Returns the members that have partitions of these topics, but have claimed none of them. This is also true of

@@ -45,7 +45,9 @@ async fn start_waiting(pipeline: &TestPipeline<Sqlite>) -> (Process, Http) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_sink_for_another_database_takes_no_partitions_and_runs_in_its_own_group() {
     let (mut first, _live, second) = live_sink_and_second_database("").await;
-    let (waiting, _) = start_waiting(&second).await;
+    let advice = "set sinks.ledger.group to a new name";
+    let ((waiting, _), check) = tokio::join!(start_waiting(&second), second.cli("check"));
+    check.assert_failure(3, advice);
     first.produce(RECORDS_PER_PARTITION).await;
     first.wait_for_all_rows().await;
 
@@ -53,7 +55,7 @@ async fn a_new_sink_for_another_database_takes_no_partitions_and_runs_in_its_own
     assert_eq!(waiting.wait_exit(TIMEOUT).await, 0);
     assert_eq!(second.schema.count("kafka_offsets").await, 0);
 
-    assert!(waiting.text().contains("set sinks.ledger.group to a new name"), "{}", waiting.text());
+    assert!(waiting.text().contains(advice), "{}", waiting.text());
     let own_group = second.config().replace("group = \"", "group = \"copy_of_");
     let (code, lines) =
         second.command(&["run", "--until-end"]).file("oncesink.toml", &own_group).run(TIMEOUT).await;
@@ -112,6 +114,18 @@ async fn a_start_that_would_be_refused_does_not_wait() {
         .execute(&format!("INSERT INTO \"{}\" (partition_id, seq) VALUES (0, 0)", first.topic))
         .await;
     second.cli("run").await.assert_failure(3, "The sink has run before");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_static_member_does_not_wait_for_its_own_last_run() {
+    let mut first = TestPipeline::new("static_again", 1).await;
+    first.kafka_lines = "group.instance.id = 'app'\nsession.timeout.ms = 300000".into();
+    let second = second_database::<Sqlite>(&first).await;
+    first.produce(RECORDS_PER_PARTITION).await;
+
+    first.run_until_end().await;
+    second.run_until_end().await;
+    assert_eq!(second.count().await, RECORDS_PER_PARTITION);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -48,6 +48,15 @@ pub fn group_conflict(group: &str, member: &str) -> String {
     )
 }
 
+/// Like [`group_conflict`], for a sink that has no offsets yet, and so stays outside the group.
+pub fn group_in_use(sink: &str, group: &str, member: &str) -> String {
+    format!(
+        "group {group}: its member {member} has partitions, but does not write them to this database. If it \
+         writes to another database, set sinks.{sink}.group to a new name. If it was killed, it remains a member \
+         until its session times out"
+    )
+}
+
 /// The reset that a partition needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum NeededReset {

@@ -12,13 +12,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::steps::StartupChecks;
+use crate::clients::kafka::GroupMember;
 use crate::model::error::Failure;
+use crate::model::store::halts::group_in_use;
 use crate::model::store::{Store, built_in};
 use crate::runtime::supervisor::foreign_members::CLAIMS_WITHIN;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::starts;
 use crate::runtime::supervisor::startup_retry::AwaitedService;
+use crate::util::secret::Secret;
 
 /// A group must be empty for this long, so that a restart of the live sink does not end the wait.
 const EMPTY_FOR: Duration = Duration::from_secs(60);
@@ -43,19 +46,20 @@ impl SharedGroup<'_> {
         let describe = || async { monitor.visible_group(&settings.group).await.map_err(starts::from_kafka) };
         let mut first_seen = None;
 
+        // A static member stays in the group after it has stopped, and the one with our id is our last run.
+        let own_id = settings.kafka.get("group.instance.id").map(Secret::expose);
+        let is_other = |member: &&GroupMember| own_id.is_none() || member.instance_id.as_deref() != own_id;
+
         while !retry.database(|| self.has_offsets()).await? {
             let group = retry.wait(AwaitedService::Group, describe).await?;
-            let mut members = group.members.iter();
+            let mut members = group.members.iter().filter(is_other);
             let holder =
                 members.find(|member| member.partitions.iter().any(|place| selection.select(&place.topic)));
 
             match holder {
                 Some(member) if first_seen.get_or_insert_with(Instant::now).elapsed() >= CLAIMS_WITHIN => {
-                    return Ok(Some(format!(
-                        "group {}: its member {} at {} has partitions, but does not write them to this database. \
-                         If it writes to another one, set sinks.{}.group to a new name",
-                        settings.group, member.client_id, member.host, settings.name
-                    )));
+                    let member = format!("{} at {}", member.client_id, member.host);
+                    return Ok(Some(group_in_use(&settings.name, &settings.group, &member)));
                 }
                 Some(_) => {}
                 // The brokers report no assignments during a rebalance.
@@ -88,6 +92,13 @@ impl SharedGroup<'_> {
 
             let is_empty =
                 monitor.group_members(&settings.group).await.is_ok_and(|group| group.members.is_empty());
+            if is_empty && empty_since.is_none() {
+                tracing::info!(
+                    "{}: joining group {} if it stays empty for a minute",
+                    settings.name,
+                    settings.group
+                );
+            }
             empty_since = is_empty.then(|| empty_since.unwrap_or_else(Instant::now));
         }
 
