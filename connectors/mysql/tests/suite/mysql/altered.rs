@@ -9,6 +9,9 @@ use sqlx::AssertSqlSafe;
 
 use crate::fixture::{Fixture, batch, failure};
 
+const CREATED: &str = "SELECT CAST(UNIX_TIMESTAMP(CREATE_TIME) AS SIGNED) FROM information_schema.TABLES \
+                       WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = 't'";
+
 #[tokio::test]
 async fn altered_table_is_detected_before_commit_on_mysql() {
     for (change, stale) in [
@@ -36,7 +39,13 @@ async fn altered_table_is_detected_before_commit_on_mysql() {
         )
         .await;
         let sink = fixture.open("{}", &["t"]).await.unwrap();
+        let created: Option<i64> = fixture.database.value(CREATED).await;
         fixture.database.execute(change).await;
+
+        // A statement that rebuilds the table renews its creation time, which counts whole seconds.
+        let rebuilds = change.contains("AUTO_INCREMENT") || change.starts_with("OPTIMIZE");
+        let stale = stale || (rebuilds && created != fixture.database.value::<Option<i64>>(CREATED).await);
+
         let before = if change.starts_with("INSERT") { 1 } else { 0 };
         let row = [r#"{"d":1.25,"v":"é","at":"2024-01-01T00:00:00.123456"}"#];
         let written = fixture.write(&sink, &mut batch(&row)).await;
