@@ -15,7 +15,7 @@ on_both!(
     #[slow_on(mysql)]
     offset_above_high_watermark_stops_partition,
     #[slow_on(mysql)]
-    unknown_leader_epoch_stops_partition,
+    unknown_leader_epoch_blocks_only_its_partition,
 );
 
 /// Creates a pipeline whose partition 0 has the stored offset 100, while its log has only offsets 500 to 900.
@@ -149,7 +149,7 @@ async fn offset_above_high_watermark_stops_partition<P: TestDatabaseServer>() {
     shut_down(process).await;
 }
 
-async fn unknown_leader_epoch_stops_partition<P: TestDatabaseServer>() {
+async fn unknown_leader_epoch_blocks_only_its_partition<P: TestDatabaseServer>() {
     let mut pipeline = TestPipeline::<P>::create("truncated", 2).await;
     pipeline.produce(20).await;
     pipeline.run_until_end().await;
@@ -161,8 +161,7 @@ async fn unknown_leader_epoch_stops_partition<P: TestDatabaseServer>() {
     pipeline.produce(5).await;
 
     let process = pipeline.run();
-    let reason = wait_for_stop(&pipeline, &pipeline.topic, 0).await;
-    assert!(reason.contains("truncated"), "{reason}");
+    wait_for_log(&process, &[&format!("{}/0", pipeline.topic), "does not know the leader epoch"]).await;
     wait_for_offset(&pipeline, &pipeline.topic, 1, 25).await;
     assert_eq!(sequence_numbers(&pipeline, &pipeline.topic, 0).await.len(), 20);
     shut_down(process).await;

@@ -79,6 +79,9 @@ impl<S: StallDatabase> StallScenario<S> {
                 self.pipeline.kafka.acls(&acl).await;
             }
             StallCause::Assignor => {
+                // Without stored offsets, the sink would wait outside the group instead of joining it.
+                self.pipeline.run_until_end().await;
+                self.pipeline.produce(RECORDS_PER_PARTITION).await;
                 self.blocker = Blocker::Member(Box::new(join_group(&self.pipeline, "range").await))
             }
             StallCause::TableAtStart => self.rename_table().await,

@@ -15,6 +15,7 @@ pub(super) async fn join_group<P: TestDatabase>(pipeline: &TestPipeline<P>, assi
     config
         .set("group.id", &pipeline.topic)
         .set("client.id", "other-client")
+        .set("enable.auto.commit", "false")
         .set("partition.assignment.strategy", assignor);
     let consumer: BaseConsumer = config.create().expect("a consumer");
     consumer.subscribe(&[&pipeline.topic]).expect("subscribing");
