@@ -82,7 +82,7 @@ async fn describe_cluster(
         facts.push("no cluster ID".to_owned());
     }
 
-    let metadata = monitor.topics(topics).await.map_err(|error| error.to_string())?;
+    let metadata = monitor.topics(topics).await.map_err(|error| explain(context, monitor, &error))?;
     let stored = stored_offsets(context, sink).await.unwrap_or_default();
     let mut topic_ids = TopicIdSupport::Told;
     for topic in metadata {

@@ -26,7 +26,8 @@ pub(crate) fn monitor(kafka: &KafkaSection) -> Result<Monitor, CliError> {
 
 /// Converts a Kafka error into a command error that begins with the broker addresses.
 pub(crate) fn kafka_error(kafka: &KafkaSection, error: &MonitorError) -> CliError {
-    CliError::preflight(format!("kafka {}: {error}", kafka.brokers()))
+    let reason = error.advertised_address_remedy(kafka.brokers()).unwrap_or_else(|| error.to_string());
+    CliError::preflight(format!("kafka {}: {reason}", kafka.brokers()))
 }
 
 /// Returns the id and the partition count of a topic that must exist. The id is empty if the brokers report

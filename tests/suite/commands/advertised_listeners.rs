@@ -42,18 +42,26 @@ async fn relay(broker: String, advertised_port: u16) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn unreachable_advertised_address_is_reported_with_the_broker_setting() {
     let cluster = MockCluster::start().expect("a cluster");
+    cluster.create_topic("t", 1).expect("a topic");
     let closed = Listener::bind("127.0.0.1:0").expect("a port").local_addr().expect("an address").port();
     let broker = cluster.brokers().split(',').next().expect("a broker").to_owned();
     let address = relay(broker, closed).await;
 
-    let file = format!(
-        "[kafka]\nbrokers = \"{address}\"\n[sinks.o]\ntopics = [\"t\"]\ntarget = {{ kind = \"sqlite\", url = \"sqlite:x.db\" }}\n"
+    let file = |topic: &str| {
+        format!(
+            "[kafka]\nbrokers = '{address}'\n[http]\nlisten = '127.0.0.1:0'\n[sinks.o]\ntopics = ['{topic}']\n\
+             target = {{ kind = 'sqlite', url = 'sqlite:x.db' }}\n"
+        )
+    };
+    let advice = format!(
+        "{address} answers, but advertises the address 127.0.0.1:{closed}, which cannot be reached from here: Connection refused. Correct advertised.listeners"
     );
-    let output = command_output(super::advice::launch(&file, &["check"]).run(TIMEOUT).await);
-    output.assert_failure(
-        3,
-        &format!(
-            "{address} answers, but advertises the address 127.0.0.1:{closed}, which cannot be reached from here: Connection refused. Correct advertised.listeners"
-        ),
-    );
+
+    let runs = ["t", "^t.*"].map(|topic| super::advice::launch(&file(topic), &["run"]).start());
+    command_output(super::advice::launch(&file("t"), &["check"]).run(TIMEOUT).await)
+        .assert_failure(3, &advice);
+    for run in runs {
+        let advice = advice.clone();
+        run.wait_for_line(move |line| line.text.contains(&advice), TIMEOUT).await;
+    }
 }

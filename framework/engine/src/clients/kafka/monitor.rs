@@ -109,13 +109,19 @@ pub enum MonitorError {
 }
 
 impl MonitorError {
+    /// Returns an explanation if the request has failed at an address that the brokers advertise. The cluster's
+    /// id and the list of topics can be read without using such an address.
+    pub fn advertised_address_remedy(&self, brokers: &str) -> Option<String> {
+        let Self::Transient(words) = self else { return None };
+        advertised::unreachable_advertised_address(words, brokers)
+    }
+
     /// Returns the message for a failed first request, with a hint on how to fix it.
     pub fn with_remedy(&self, brokers: &str) -> String {
         match self {
-            Self::Transient(words) => advertised::unreachable_advertised_address(words, brokers)
-                .unwrap_or_else(|| {
-                    format!("{self}. Check brokers = {brokers:?} and security.protocol in [kafka]")
-                }),
+            Self::Transient(_) => self.advertised_address_remedy(brokers).unwrap_or_else(|| {
+                format!("{self}. Check brokers = {brokers:?} and security.protocol in [kafka]")
+            }),
             Self::Authentication(_) | Self::Authorization(_) => self.to_string(),
         }
     }

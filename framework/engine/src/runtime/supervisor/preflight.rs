@@ -37,7 +37,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::sync::Arc;
 
-pub(crate) use self::brokers::cluster_id;
+pub(crate) use self::brokers::{cluster_id, describe_topics};
 use self::connector::check_connector;
 pub(crate) use self::connector::refuse_other_connector;
 use self::copied_topics::CopyCheck;

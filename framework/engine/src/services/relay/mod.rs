@@ -155,7 +155,8 @@ impl<S: Store, K: Outbox<S>> Relay<S, K> {
     pub async fn ledger_head(&self) -> Result<Vec<Part>, Failure> {
         let topic = &self.ledger.topic;
         preflight::cluster_id(&self.monitor, &self.settings).await?;
-        let mut facts = self.monitor.topics(&[Arc::clone(topic)]).await.map_err(starts::from_kafka)?;
+        let mut facts =
+            preflight::describe_topics(&self.monitor, &self.settings, &[Arc::clone(topic)]).await?;
         let flaw = match facts.pop().map(|facts| facts.state) {
             Some(TopicState::Exists { partitions: 1, .. }) => None,
             Some(TopicState::Exists { partitions, .. }) => Some(format!(

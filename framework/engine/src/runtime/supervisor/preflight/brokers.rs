@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::clients::kafka::{Monitor, TopicState, TransactionContents};
+use crate::clients::kafka::{Monitor, MonitorError, TopicFacts, TopicState, TransactionContents};
 use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
 use crate::model::settings::SinkSettings;
@@ -18,11 +18,23 @@ const UNKNOWN_CONFIRMED: u32 = 3;
 
 /// Reads the cluster id. This is the first request to Kafka, so its error explains a wrong broker address.
 pub(crate) async fn cluster_id(monitor: &Monitor, settings: &SinkSettings) -> Result<String, Failure> {
-    monitor.cluster_id().await.map_err(|error| {
-        let brokers = settings.kafka.get("bootstrap.servers").map(Secret::expose).unwrap_or_default();
-        let message = monitor.explain(&error, brokers);
-        Failure { message, ..starts::from_kafka(error) }
-    })
+    monitor.cluster_id().await.map_err(|error| explained(error, monitor, settings))
+}
+
+/// Describes topics. This is the first request that needs an address that the brokers advertise, so its error
+/// explains a wrong one.
+pub(crate) async fn describe_topics(
+    monitor: &Monitor,
+    settings: &SinkSettings,
+    topics: &[Arc<str>],
+) -> Result<Vec<TopicFacts>, Failure> {
+    monitor.topics(topics).await.map_err(|error| explained(error, monitor, settings))
+}
+
+fn explained(error: MonitorError, monitor: &Monitor, settings: &SinkSettings) -> Failure {
+    let brokers = settings.kafka.get("bootstrap.servers").map(Secret::expose).unwrap_or_default();
+    let message = monitor.explain(&error, brokers);
+    Failure { message, ..starts::from_kafka(error) }
 }
 
 /// Refuses brokers that lack the group protocol or the transactions that the sink needs.
@@ -50,12 +62,13 @@ pub(super) struct ExistingTopics {
 
 pub(super) async fn existing_topics(
     monitor: &Monitor,
+    settings: &SinkSettings,
     topics: &[Arc<str>],
 ) -> Result<ExistingTopics, Failure> {
     let mut asked = 0;
     loop {
         asked += 1;
-        let facts = monitor.topics(topics).await.map_err(starts::from_kafka)?;
+        let facts = describe_topics(monitor, settings, topics).await?;
 
         let mut partitions = BTreeMap::new();
         let mut unknown = Vec::new();

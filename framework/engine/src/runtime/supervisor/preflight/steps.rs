@@ -46,12 +46,17 @@ impl StartupChecks<'_> {
 
     /// Asks the brokers what they support and which topics they have.
     pub(super) async fn examine_cluster(&self) -> Result<ClusterFacts, Failure> {
-        let Self { monitor, selection, retry, .. } = *self;
+        let Self { settings, monitor, selection, retry, .. } = *self;
 
         let id = self.check_brokers().await?;
-        let named = retry.kafka(|| existing_topics(monitor, selection.names())).await?;
+        let named = retry.kafka(|| existing_topics(monitor, settings, selection.names())).await?;
         let candidates =
             retry.kafka(|| async { monitor.matching(selection).await.map_err(starts::from_kafka) }).await?;
+
+        // Without a named topic, no request has used an advertised address yet.
+        if let ([], [(topic, _), ..]) = (selection.names(), candidates.as_slice()) {
+            retry.kafka(|| describe_topics(monitor, settings, std::slice::from_ref(topic))).await?;
+        }
         Ok(ClusterFacts { id, named, candidates })
     }
 
