@@ -4,11 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use futures_util::future::try_join_all;
+
 use super::{GroupClient, Monitor, MonitorError, PropertySource, TIMEOUT, locked};
 use crate::clients::kafka::ffi::{self, AdminError};
 use crate::clients::kafka::producer::GroupOffset;
 use crate::clients::kafka::{ErrorCode, GroupProgress, TAKEN};
 use crate::model::record::TopicPartition;
+
+/// librdkafka sends two requests for each group, and a slow broker must answer all of them within the timeout.
+const GROUPS_AT_ONCE: usize = 8;
 
 /// A member of a consumer group. A process that was killed remains a member until its session times out.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -104,7 +109,17 @@ impl Monitor {
 
     /// Returns the live members of a consumer group, or none if the brokers do not describe it to us.
     pub(crate) async fn visible_group(&self, group: &str) -> Result<GroupMembers, MonitorError> {
-        self.describe_members(group, AdminError::is_permanent).await
+        let describe = |groups| self.describe_visible(groups);
+        Ok(self.0.requests.visible_groups.get(&[group.to_owned()], describe).await?.remove(0))
+    }
+
+    async fn describe_visible(&self, groups: Vec<String>) -> Result<Vec<GroupMembers>, MonitorError> {
+        let mut described = Vec::new();
+        for chunk in groups.chunks(GROUPS_AT_ONCE) {
+            let requests = chunk.iter().map(|group| self.describe_members(group, AdminError::is_permanent));
+            described.extend(try_join_all(requests).await?);
+        }
+        Ok(described)
     }
 
     async fn describe_members(
