@@ -35,7 +35,7 @@ redis.call('ZADD', KEYS[1], 0, ARGV[1])";
 const REWRITE_WAIT: Duration = Duration::from_secs(3);
 const REWRITE_POLL: Duration = Duration::from_millis(20);
 
-/// What an operator is told while [`ServerInfo::cannot_remove_fragment`] holds.
+/// The error message for a server on which [`ServerInfo::cannot_remove_fragment`] returns `true`.
 pub(super) const FAILED_REWRITE: &str = "the last rewrite of Redis's append-only file has failed. Remove the cause, \
                                          which the server's log names, and run BGREWRITEAOF";
 
