@@ -108,7 +108,9 @@ pub mod schemas {
 }
 
 pub mod sink {
-    pub use crate::model::sink::{BuiltInSink, ConnectorFacts, Provenance, SinkFacts, TransactionKind};
+    pub use crate::model::sink::{
+        BuiltInSink, ConnectorFacts, Provenance, ReloadNeed, SinkFacts, TransactionKind,
+    };
 }
 
 pub mod store {

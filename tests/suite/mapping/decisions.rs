@@ -88,7 +88,8 @@ fn an_unset_protobuf_message_needs_a_decision_in_an_update() {
     let upsert = "mode = 'upsert', delete = 'none', key_from = 'value',";
 
     let stop = written(Format::Protobuf, upsert, "");
-    assert!(stop.starts_with("ambiguous") && stop.contains("In columns.town, set optional = true"), "{stop}");
+    let line = r#"columns.town = { from = "value.address.town", optional = true }"#;
+    assert!(stop.starts_with("ambiguous") && stop.contains(line), "{stop}");
     assert_eq!(written(Format::Protobuf, upsert, ", optional = true"), "id=1 town=null");
     assert_eq!(written(Format::Protobuf, upsert, ", optional = false"), "id=1");
 

@@ -22,6 +22,7 @@ pub(crate) async fn read_objects(tx: &mut Tx, table: &Table) -> Result<Vec<Table
         "trigger" => TableObject::Trigger { name, fix: Some(detail) },
         "disabled trigger" => TableObject::DisabledTrigger { name, fix: Some(detail) },
         "persistent trigger" => TableObject::PersistentTrigger { name, fix: detail, is_deliberate: true },
+        "search trigger" => TableObject::SearchTrigger { name, column: detail },
         "unvalidated constraint" => TableObject::UnvalidatedConstraint { name, fix: detail },
         "unique index" => TableObject::UniqueIndex { name, columns, fix: Some(detail) },
         kind => TableObject::Ancestor { name, is_partitioned: kind == "partitioned table" },

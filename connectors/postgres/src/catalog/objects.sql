@@ -63,6 +63,13 @@ SELECT CASE WHEN t.tgenabled <> 'O' THEN 'persistent trigger' WHEN is_replica TH
    AND t.tgtype & 28 <> 0 AND t.tgname <> 'ts_insert_blocker'
    AND (t.tgenabled::text IN ('A', 'O') OR is_replica AND t.tgenabled = 'R')
 UNION ALL
+-- The first argument of these functions is the column that they compute. Each argument ends with a zero byte.
+SELECT DISTINCT 'search trigger', t.tgname::text,
+       convert_from(substring(t.tgargs FOR position(decode('00', 'hex') IN t.tgargs) - 1), getdatabaseencoding()), '{}'::text[]
+  FROM pg_catalog.pg_trigger t
+ WHERE t.tgrelid = ANY ((SELECT oids FROM tree)::oid[]) AND t.tgnargs > 0
+   AND t.tgfoid IN ('pg_catalog.tsvector_update_trigger()'::regprocedure, 'pg_catalog.tsvector_update_trigger_column()'::regprocedure)
+UNION ALL
 SELECT 'unique index', (SELECT c.relname::text FROM pg_catalog.pg_class c WHERE c.oid = i.indexrelid),
        concat(
            -- A foreign key can refer only to an index that is checked immediately.

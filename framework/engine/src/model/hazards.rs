@@ -52,8 +52,8 @@ pub struct Hazard {
 #[derive(Clone, Debug)]
 #[allow(missing_docs)]
 pub struct HazardousObject {
-    /// The entry of `accept_in_copy` that accepts it, as a TOML string.
-    pub entry: String,
+    /// The entries that `accept_in_copy` has, and the one that accepts it, as TOML strings.
+    pub entries: Vec<String>,
     /// The statement that drops it, if the database has one.
     pub drop_sql: Option<String>,
     pub is_off_in_replica_mode: bool,
@@ -149,14 +149,13 @@ impl SinkHazards {
     pub(crate) fn describe<'c>(&self, conflicts: impl IntoIterator<Item = &'c Conflict<'c>>) -> String {
         let by_problem = conflicts.into_iter().map(|conflict| (&*conflict.hazard.problem, conflict.hazard));
         let by_problem = BTreeMap::from_iter(by_problem);
-        let described = || by_problem.values().take(DESCRIBED_MAX);
 
-        let mut message = Vec::from_iter(described().map(|hazard| &*hazard.problem)).join("; ");
+        let mut message = Vec::from_iter(by_problem.keys().copied().take(DESCRIBED_MAX)).join("; ");
         if by_problem.len() > DESCRIBED_MAX {
             message += &format!("; and {} more", by_problem.len() - DESCRIBED_MAX);
         }
 
-        let objects = Vec::from_iter(described().filter_map(|hazard| hazard.object.as_ref()));
+        let objects = Vec::from_iter(by_problem.values().filter_map(|hazard| hazard.object.as_ref()));
         if objects.is_empty() {
             return message;
         }
@@ -164,7 +163,8 @@ impl SinkHazards {
             message += &self.offer_replica_mode();
         }
 
-        let entries = BTreeSet::from_iter(objects.iter().map(|object| &*object.entry));
+        let entries =
+            BTreeSet::from_iter(objects.iter().flat_map(|object| &object.entries).map(String::as_str));
         message += &format!(
             ". To keep what is meant for the copy, list it in the table mapping, as in accept_in_copy = [{}]",
             Vec::from_iter(entries).join(", ")

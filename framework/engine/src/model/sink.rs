@@ -24,7 +24,7 @@ use async_trait::async_trait;
 use serde::de::DeserializeOwned;
 
 use self::built_in::NothingKnown;
-pub use self::built_in::{BuiltInSink, SinkFacts};
+pub use self::built_in::{BuiltInSink, ReloadNeed, SinkFacts};
 pub use self::connector::{ConnectorFacts, Provenance, TransactionKind};
 use crate::model::accounting::Written;
 use crate::model::batch::{Batch, Encoded};

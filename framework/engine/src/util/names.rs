@@ -1,7 +1,13 @@
-//! Formats field names from records for use in messages.
+//! Formats field names from records, and lists of any names, for use in messages.
+
+use std::fmt::Display;
 
 /// The maximum number of names in a list in a message.
-pub const SHOWN: usize = 20;
+pub const SHOWN: usize = 5;
+
+/// The number of names after which a search in a record may stop collecting them. It bounds the time and the
+/// size of a message.
+pub const COLLECTED_MAX: usize = 200;
 
 /// The number of characters of a name that are stored.
 const KEPT: usize = 100;
@@ -31,14 +37,15 @@ pub fn kept_field(name: &str) -> String {
     if name.chars().count() == KEPT { format!("{name:?}...") } else { field(name) }
 }
 
-/// Joins names with commas, and truncates the list after [`SHOWN`] names.
-pub fn list<'n>(names: impl ExactSizeIterator<Item = &'n str>) -> String {
-    let more = names.len() > SHOWN;
-    let mut shown: Vec<_> = names.take(SHOWN).collect();
-    if more {
-        shown.push("...");
+/// Joins the first [`SHOWN`] names with commas, and counts the others.
+pub fn list(names: impl IntoIterator<Item = impl Display>) -> String {
+    let mut names = names.into_iter();
+    let shown = Vec::from_iter(names.by_ref().take(SHOWN).map(|name| name.to_string())).join(", ");
+    match names.count() {
+        0 => shown,
+        others if SHOWN + others >= COLLECTED_MAX => format!("{shown} and many more"),
+        others => format!("{shown} and {others} more"),
     }
-    shown.join(", ")
 }
 
 #[cfg(test)]
@@ -49,6 +56,13 @@ mod tests {
     fn stored_names_are_escaped_and_truncated() {
         assert_eq!((kept("Größe"), kept("a\0b\n")), ("Größe".to_owned(), r"a\u{0}b\n".to_owned()));
         assert_eq!(kept(&"é".repeat(1000)).chars().count(), 100);
+    }
+
+    #[test]
+    fn a_list_names_five_members_and_counts_the_others() {
+        assert_eq!(list(1..=5), "1, 2, 3, 4, 5");
+        assert_eq!(list(1..=30), "1, 2, 3, 4, 5 and 25 more");
+        assert_eq!(list(1..=COLLECTED_MAX), "1, 2, 3, 4, 5 and many more");
     }
 
     #[test]

@@ -8,8 +8,10 @@ use serde::de::value::SeqAccessDeserializer;
 use serde::de::{self, Deserializer, MapAccess, SeqAccess, Visitor};
 
 use super::field_path::FieldPath;
+use super::quoting::toml_string;
 use crate::convert::options::ValueConversion;
 use crate::convert::timestamp_converter::TimestampConverter;
+use crate::dialect::operands::ParameterUse;
 use crate::value::ValueInterpretation;
 use crate::value::time_format::TimeFormat;
 
@@ -45,11 +47,18 @@ pub(crate) struct ColumnOptions {
     pub(crate) sql: Option<String>,
     /// For the parameter of an expression, the name by which its field is found.
     pub(crate) field: Option<String>,
-    /// For the parameter of an expression, whether the expression computes with it or compares it.
-    pub(crate) is_operand: bool,
+    /// For the parameter of an expression, how the expression uses it.
+    pub(crate) usage: ParameterUse,
+    /// The options as TOML, for messages that print the entry. It is empty if one of them cannot be printed.
+    pub(crate) written: Vec<String>,
 }
 
 impl ColumnOptions {
+    fn of_paths<E: de::Error>(paths: Vec<String>) -> Result<Self, E> {
+        let from = places(paths)?;
+        Ok(Self { written: vec![written_paths(&from)], from, ..Self::default() })
+    }
+
     /// Returns whether the options specify the source of the column's values.
     pub(crate) fn has_source(&self) -> bool {
         !self.from.is_empty() || self.constant.is_some()
@@ -170,6 +179,26 @@ fn places<E: de::Error>(paths: Vec<String>) -> Result<Vec<FieldPath>, E> {
     paths.into_iter().map(|path| FieldPath::try_from(path).map_err(E::custom)).collect()
 }
 
+/// Returns the option `from` as TOML.
+fn written_paths(paths: &[FieldPath]) -> String {
+    match Vec::from_iter(paths.iter().map(|path| toml_string(&path.to_string()))).as_slice() {
+        [one] => format!("from = {one}"),
+        several => format!("from = [{}]", several.join(", ")),
+    }
+}
+
+/// Reads the value of an option, and appends the option to `written`. The JSON of a string, a number, a
+/// boolean or a list of them is also TOML.
+fn noted<'de, A: MapAccess<'de>, V: Deserialize<'de> + Clone + Into<serde_json::Value>>(
+    map: &mut A,
+    option: &str,
+    written: &mut Vec<String>,
+) -> Result<V, A::Error> {
+    let value: V = map.next_value()?;
+    written.push(format!("{option} = {}", value.clone().into()));
+    Ok(value)
+}
+
 impl<'de> Visitor<'de> for ColumnVisitor {
     type Value = ColumnOptions;
 
@@ -178,49 +207,53 @@ impl<'de> Visitor<'de> for ColumnVisitor {
     }
 
     fn visit_str<E: de::Error>(self, path: &str) -> Result<ColumnOptions, E> {
-        Ok(ColumnOptions { from: places(vec![path.to_owned()])?, ..ColumnOptions::default() })
+        ColumnOptions::of_paths(vec![path.to_owned()])
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<ColumnOptions, A::Error> {
-        Ok(ColumnOptions {
-            from: places(Vec::deserialize(SeqAccessDeserializer::new(list))?)?,
-            ..ColumnOptions::default()
-        })
+        ColumnOptions::of_paths(Vec::deserialize(SeqAccessDeserializer::new(list))?)
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ColumnOptions, A::Error> {
         let mut keys: Option<ColumnOptions> = None;
-        let mut pad_to = None;
+        let (mut pad_to, mut written) = (None, Vec::new());
         while let Some(key) = map.next_key()? {
-            let keys = keys.get_or_insert_default();
+            let (keys, map, written) = (keys.get_or_insert_default(), &mut map, &mut written);
             match key {
                 ColumnOptionName::From => {
                     keys.from = match map.next_value()? {
                         OneOrMorePaths::One(path) => places(vec![path])?,
                         OneOrMorePaths::Several(paths) => places(paths)?,
-                    }
+                    };
+                    written.insert(0, written_paths(&keys.from));
                 }
                 ColumnOptionName::As => {
-                    keys.read_as(&map.next_value::<String>()?).map_err(de::Error::custom)?
+                    keys.read_as(&noted::<_, String>(map, "as", written)?).map_err(de::Error::custom)?
                 }
                 ColumnOptionName::Constant => {
                     keys.constant = Some(map.next_value::<serde_json::Value>()?.to_string())
                 }
-                ColumnOptionName::Join => keys.join = Some(map.next_value()?),
-                ColumnOptionName::Coalesce => keys.coalesce = Some(map.next_value()?),
-                ColumnOptionName::Add => keys.add = map.next_value()?,
-                ColumnOptionName::Optional => keys.optional = Some(map.next_value()?),
-                ColumnOptionName::Round => keys.round = Some(map.next_value()?),
+                ColumnOptionName::Join => keys.join = Some(noted(map, "join", written)?),
+                ColumnOptionName::Coalesce => keys.coalesce = Some(noted(map, "coalesce", written)?),
+                ColumnOptionName::Add => keys.add = noted(map, "add", written)?,
+                ColumnOptionName::Optional => keys.optional = Some(noted(map, "optional", written)?),
+                ColumnOptionName::Round => keys.round = Some(noted(map, "round", written)?),
                 ColumnOptionName::TimestampConverter => keys.timestamp_converter = Some(map.next_value()?),
-                ColumnOptionName::TimeFormat => keys.time_format = Some(map.next_value()?),
-                ColumnOptionName::Sql => keys.sql = Some(map.next_value()?),
-                ColumnOptionName::PadTo => pad_to = Some(map.next_value()?),
-                ColumnOptionName::Keep => keys.keep = map.next_value()?,
-                ColumnOptionName::Labels => keys.labels = map.next_value()?,
+                ColumnOptionName::TimeFormat => {
+                    let pattern: String = noted(map, "time_format", written)?;
+                    keys.time_format = Some(pattern.try_into().map_err(de::Error::custom)?);
+                }
+                ColumnOptionName::Sql => keys.sql = Some(noted(map, "sql", written)?),
+                ColumnOptionName::PadTo => pad_to = Some(noted(map, "pad_to", written)?),
+                ColumnOptionName::Keep => keys.keep = noted(map, "keep", written)?,
+                ColumnOptionName::Labels => keys.labels = noted(map, "labels", written)?,
             }
         }
 
         let Some(mut keys) = keys else { return Err(de::Error::invalid_length(0, &self)) };
+        if keys.constant.is_none() && keys.timestamp_converter.is_none() {
+            keys.written = written;
+        }
         if let Some(length) = pad_to {
             keys.pad_to(length).map_err(de::Error::custom)?;
         }

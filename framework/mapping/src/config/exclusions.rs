@@ -6,12 +6,13 @@ use oncesink_engine::internal::path::Path;
 
 use super::FieldPath;
 use super::naming::FieldNaming;
+use super::quoting::extended_list;
 
 /// The fields of a change event of Debezium. Any other field of such a value belongs to a flattened row.
 const EVENT_FIELDS: [&str; 8] = ["before", "after", "source", "op", "transaction", "ts_ms", "ts_us", "ts_ns"];
 
 /// The entry that stands for every field of the value outside `rows`.
-const AROUND_ROWS: &str = "value.*";
+pub(crate) const AROUND_ROWS: &str = "value.*";
 
 /// Where a path begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -140,6 +141,11 @@ impl Exclusions {
     #[inline]
     pub(crate) fn is_empty(&self) -> bool {
         self.fields.is_empty()
+    }
+
+    /// Returns the option with further entries, as a line of the configuration.
+    pub(crate) fn line_with(&self, added: &[String]) -> String {
+        extended_list("exclude", &self.entries, added)
     }
 
     /// Returns the exclusions of a column that keeps the fields of some entries.

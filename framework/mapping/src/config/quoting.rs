@@ -15,3 +15,15 @@ pub(crate) fn toml_key(name: &str) -> String {
         toml_string(name)
     }
 }
+
+/// Returns the line that adds entries to a list option. It repeats the `existing` entries, because it
+/// replaces the line that has them.
+pub(crate) fn extended_list(option: &str, existing: &[String], added: &[String]) -> String {
+    let mut entries = Vec::new();
+    for entry in existing.iter().chain(added).map(|entry| toml_string(entry)) {
+        if !entries.contains(&entry) {
+            entries.push(entry);
+        }
+    }
+    format!("{option} = [{}]", entries.join(", "))
+}

@@ -99,7 +99,7 @@ pub struct TableMappingSection {
     pub(crate) has_harmless_triggers: bool,
     /// `accept_in_copy`: the triggers, foreign keys and inheriting tables that are meant for the copy.
     pub(crate) accepted_in_copy: Vec<String>,
-    /// Why the events of a MySQL source include the changes of its cascades, if the user has said so.
+    /// What becomes of the cascades of a MySQL source, if the user has said so.
     pub(crate) source_cascades: Option<SourceCascades>,
     /// Whether a missing table is created.
     pub(crate) creates: bool,
@@ -181,6 +181,7 @@ pub(crate) enum NullRowsAction {
 pub(crate) enum SourceCascades {
     Logged,
     ChildrenFirst,
+    AcceptOrphans,
 }
 
 /// What a truncate event does.

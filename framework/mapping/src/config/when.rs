@@ -124,7 +124,7 @@ impl RecordFilter {
     }
 
     /// Returns whether it is certain that no record can match both filters.
-    pub(super) fn excludes(&self, other: &Self) -> bool {
+    pub(crate) fn excludes(&self, other: &Self) -> bool {
         self.listed_values().any(|(place, values)| {
             other.listed_values().any(|(same, others)| {
                 place == same && !values.iter().any(|value| others.iter().any(|other| other.overlaps(value)))

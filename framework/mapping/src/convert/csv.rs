@@ -3,6 +3,7 @@
 use oncesink_engine::Reason;
 
 use super::options::ValueConversion;
+use super::rules::number_from_text;
 use super::{ColumnConverter, ConversionContext};
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
@@ -45,6 +46,10 @@ impl ColumnConverter {
                 false => arena.invalid(ConversionError::new(Reason::WrongType, "text that is not JSON")),
             },
             Class::Boolean => csv_boolean(&text).map_or_else(|| convert(value), Value::Bool),
+            Class::Untyped if self.binds_csv_numbers && Decimal::parse(text.trim_matches(' ')).is_some() => {
+                number_from_text(&json::string(text.trim_matches(' ')), arena)
+                    .unwrap_or_else(|fault| arena.invalid(fault))
+            }
             // A number in a time column is a count, whose unit the option `times` gives.
             _ if self.is_time()
                 && !self.is_idle

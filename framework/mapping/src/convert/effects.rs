@@ -34,6 +34,8 @@ impl ColumnConverter {
             timestamp_converter,
             // This option needs a conversion.
             labels: _,
+            // Every CSV value is converted.
+            binds_csv_numbers: _,
             // Like `zone`, these options concern only times and non-finite numbers.
             connector_zone: _,
             nulls_non_finite: _,

@@ -62,6 +62,8 @@ pub(crate) struct ColumnConverter {
     pub(crate) nulls_non_finite: bool,
     /// Whether the option `round` is set, and the column is numeric.
     pub(crate) rounds: bool,
+    /// Whether a CSV value that looks like a number becomes one, although the parameter has no type.
+    pub(crate) binds_csv_numbers: bool,
     /// The writer that `convert_like` names. The option `as` takes precedence over it.
     pub(crate) jdbc: Option<JdbcWriter>,
     /// The zone in which that writer sends its times, if the configuration names one.
@@ -174,6 +176,7 @@ impl ColumnConverter {
             times: None,
             nulls_non_finite,
             rounds: false,
+            binds_csv_numbers: false,
             jdbc: None,
             connector_zone: None,
             timestamp_converter: None,

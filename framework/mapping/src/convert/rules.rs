@@ -331,7 +331,7 @@ impl ColumnConverter {
 }
 
 /// Applies `as = "number"`, which reads a string as a number.
-fn number_from_text<'b>(raw: &str, arena: &'b RecordArena) -> ConversionResult<'b> {
+pub(super) fn number_from_text<'b>(raw: &str, arena: &'b RecordArena) -> ConversionResult<'b> {
     let text = value::number(raw)?;
     value::decimal(&text)?;
     // A JSON number must begin with a digit or a minus sign.

@@ -11,7 +11,7 @@ pub(crate) mod json;
 pub(crate) mod mode;
 pub(crate) mod mysql;
 pub(crate) mod names;
-mod operands;
+pub(crate) mod operands;
 pub(crate) mod postgres;
 pub(crate) mod sqlite;
 pub(crate) mod tokens;

@@ -9,9 +9,9 @@ use super::mapping::Mapping;
 use crate::table::column::Table;
 use crate::table::object::TableObject;
 
-pub(crate) const DECIDE_CASCADES: &str = "In the table mapping, set source_cascades = \"logged\" if the source \
-    writes cascaded changes to its binlog, or \"children-first\" if the application changes the child rows itself. \
-    If neither is true, the child rows of the copy go stale";
+pub(crate) const DECIDE_CASCADES: &str = "If the source logs cascades, set source_cascades = \"logged\". If the \
+    application changes the child rows itself, set source_cascades = \"children-first\". Otherwise, set \
+    source_cascades = \"accept-orphans\", which leaves them in the copy";
 
 impl<T: Table> Mapping<T> {
     /// Returns the foreign keys to a copy whose actions replica mode has turned off, each with whether it has

@@ -1,10 +1,12 @@
 //! Chooses the columns whose values the row builder must check, so that the others cost nothing.
 
 use super::mapping::{Mapping, column_of};
+use super::source::ColumnSource;
 use crate::convert::guesses::GuessLoss;
 use crate::convert::narrowing::Narrowing;
 use crate::dialect::capability::Class;
 use crate::dialect::mode::Mode;
+use crate::dialect::operands::ParameterUse;
 use crate::dialect::types::{ColumnType, KEY_LENGTH};
 use crate::table::column::Table;
 
@@ -90,28 +92,37 @@ impl<T: Table> Mapping<T> {
         )
     }
 
-    /// Sets `doubles` and `untyped_operands`. The converters must have their options.
+    /// Sets `doubles`, `untyped_operands` and `binds_csv_numbers`. The converters must have their options.
     pub(super) fn choose_checked_numbers(&mut self) {
         let section = &self.section;
         let is_csv = section.text.as_ref().is_some_and(|text| text.csv().is_some());
         let statement = section.sql.as_ref().zip(self.table.dialect());
-        let operands = statement.map(|(sql, dialect)| dialect.operands(&sql.value)).unwrap_or_default();
 
-        for (index, (column, converter)) in self.table.columns().iter().zip(&self.converters).enumerate() {
+        for (index, (column, converter)) in self.table.columns().iter().zip(&mut self.converters).enumerate()
+        {
             let is_double = converter.class == Class::Float && !converter.detail.is_single;
             let may_round = converter.rounds || section.convert_like.is_some();
             if is_double && !may_round && self.sources[index].is_some() {
                 self.doubles.push(index);
             }
 
-            let is_operand = operands.contains(&column.name.as_str())
-                || section.columns.get(&column.name).is_some_and(|entry| entry.value.is_operand);
             let has_type = converter.class != Class::Untyped
                 || converter.conversion.is_some()
                 || converter.form.reading.is_some()
                 || converter.time_format.is_some();
-            if is_csv && is_operand && !has_type {
-                self.untyped_operands.push(index);
+            if !is_csv || has_type {
+                continue;
+            }
+
+            let usage = match statement {
+                Some((sql, dialect)) => dialect.parameter_use(&sql.value, &column.name),
+                None => section.columns.get(&column.name).map(|entry| entry.value.usage).unwrap_or_default(),
+            };
+            let is_joined = matches!(self.sources[index], Some(ColumnSource::Joined(..)));
+            match usage {
+                ParameterUse::Stored => {}
+                ParameterUse::Arithmetic if !is_joined => converter.binds_csv_numbers = true,
+                ParameterUse::Arithmetic | ParameterUse::Other => self.untyped_operands.push(index),
             }
         }
     }

@@ -10,8 +10,9 @@ use oncesink_engine::internal::Decision;
 use super::mapping::Mapping;
 use super::projection::{UnmappedFieldPart, UnmappedFields};
 use super::source::ColumnSource;
+use crate::config::FieldPath;
 use crate::config::exclusions::{Exclusion, Exclusions, Root};
-use crate::config::quoting::{toml_key, toml_string};
+use crate::config::quoting::{extended_list, toml_key};
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
 use crate::decode::text::TextFormat;
@@ -47,7 +48,7 @@ impl<T: Table> Mapping<T> {
             }
 
             let is_whole = places.iter().any(|(_, path)| path.is_empty());
-            if let Some(why) = self.refusal_to_cut(index, is_whole, &excluded) {
+            if let Some(why) = self.refusal_to_cut(index, is_whole, kept, &excluded) {
                 return Err(mistake(why));
             }
             self.cuts.push((index, excluded));
@@ -55,26 +56,37 @@ impl<T: Table> Mapping<T> {
         Ok(())
     }
 
-    fn refusal_to_cut(&self, column: usize, is_whole: bool, excluded: &Exclusions) -> Option<String> {
-        let keep = |entries: &[String]| Vec::from_iter(entries.iter().map(|one| toml_string(one))).join(", ");
+    /// `kept` is the column's option `keep`, and `excluded` has the other entries.
+    fn refusal_to_cut(
+        &self,
+        column: usize,
+        is_whole: bool,
+        kept: &[String],
+        excluded: &Exclusions,
+    ) -> Option<String> {
         if self.takes_bytes(column) || self.section.text == Some(TextFormat::Whole) {
             return Some(Decision::UncutValue.label(format_args!(
-                "the excluded fields cannot be cut out of bytes or plain text. Store the value as JSON, or set \
-                 keep = [{}] beside from, which stores those fields there",
-                keep(&self.section.excluded.entries)
+                "the excluded fields cannot be cut out of bytes or plain text. Store the value as JSON, or set {} \
+                 beside from, which stores those fields there",
+                extended_list("keep", kept, &excluded.entries)
             )));
         }
 
-        let is_column = |entry: &&String| {
+        let is_column = |entry: &String| {
             self.table.columns().iter().any(|column| self.section.naming.matches(entry, &column.name))
         };
-        let entry =
-            excluded.entries.iter().find(is_column).filter(|_| is_whole && self.table.dialect().is_some())?;
+        let unclear = Vec::from_iter(excluded.entries.iter().filter(|entry| is_column(entry)).cloned());
+        let first = unclear.first().filter(|_| is_whole && self.table.dialect().is_some())?;
+
+        let in_row = |entry: &String| match unclear.contains(entry) {
+            true => FieldPath::Row(vec![entry.clone()]).to_string(),
+            false => entry.clone(),
+        };
         Some(Decision::ExcludedColumn.label(format_args!(
-            "{entry:?} in exclude also names a column, so it is not clear whether this column should store that \
-             field. If it should, set keep = [{}] beside from. Otherwise, write {} in exclude",
-            toml_string(entry),
-            toml_string(&crate::config::FieldPath::Row(vec![entry.clone()]).to_string())
+            "{first:?} in exclude also names a column, so it is not clear whether this column should store that \
+             field. If it should, set {} beside from. Otherwise, set {}",
+            extended_list("keep", kept, &unclear),
+            extended_list("exclude", &[], &Vec::from_iter(self.section.excluded.entries.iter().map(in_row)))
         )))
     }
 

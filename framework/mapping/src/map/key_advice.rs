@@ -70,10 +70,10 @@ impl<T: Table> Mapping<T> {
         let name = toml_key(&self.table.columns()[column].name);
         let entry = key_path.map(|path| format!("columns.{name} = {} and ", names::field(path)));
         format!(
-            "If the record key is not the row's key, set {}. Otherwise, set {}exclude = [{}], {MERGES_EQUAL_KEYS}",
+            "If the record key is not the row's key, set {}. Otherwise, set {}{}, {MERGES_EQUAL_KEYS}",
             self.options_for_key_in_value(&[column]),
             entry.unwrap_or_default(),
-            names::field(field)
+            self.section.excluded.line_with(&[field.to_owned()])
         )
     }
 

@@ -88,8 +88,10 @@ pub struct Mapping<T> {
     pub(crate) keys_with_times: Vec<Vec<usize>>,
     /// The columns that have the option `labels`.
     pub(crate) labelled_columns: Vec<usize>,
-    /// The parameters without a type that receive CSV values, and whose SQL computes with them.
+    /// The parameters without a type that receive CSV values, and whose SQL can tell a text from a number.
     pub(crate) untyped_operands: Vec<usize>,
+    /// The columns of a copy that a search trigger computes, and that an event must therefore not fill.
+    pub(crate) search_columns: Vec<usize>,
     /// The columns and parameters in which a row can get a shifted time, because the session has no zone.
     pub(crate) zone_checks: Vec<(usize, ZoneCheck)>,
     /// Present if deletes from a MySQL source are bad. It remembers whether the first event came from one.
@@ -210,6 +212,7 @@ impl<T: Table> Mapping<T> {
         mapping.check_session_zone()?;
         mapping.choose_zone_checks();
         mapping.choose_cascade_check();
+        mapping.choose_search_columns();
         mapping.choose_envelope_checks();
         Ok(mapping)
     }
@@ -270,6 +273,7 @@ impl<T: Table> Mapping<T> {
             keys_with_times: Vec::new(),
             labelled_columns: Vec::new(),
             untyped_operands: Vec::new(),
+            search_columns: Vec::new(),
             zone_checks: Vec::new(),
             has_mysql_source: None,
             doubtful_envelopes: DoubtfulEnvelopes::default(),

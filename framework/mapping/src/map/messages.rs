@@ -36,11 +36,13 @@ impl<T: Table> Mapping<T> {
     }
 }
 
-/// Describes fields that have no column, and suggests a fix if the cause can be recognized.
+/// Describes fields that have no column, and suggests a fix if the cause can be recognized. `is_in_array`
+/// says that their row is an element of an array.
 pub(crate) fn without_column<T: Table>(
     left: &UnmappedFields<'_>,
     mapping: &Mapping<T>,
     cells: &[Option<Value<'_>>],
+    is_in_array: bool,
 ) -> String {
     let places = paths(left);
     let (what, has) = listed(&places, ("field", "fields"), ("has", "have"));
@@ -71,7 +73,7 @@ pub(crate) fn without_column<T: Table>(
              lacks the rows)"
         );
     }
-    let explanation = alike(&places, mapping);
+    let explanation = alike(left, &places, mapping, is_in_array);
     if !explanation.is_empty() || mapping.table_factory.is_none() || mapping.section.adds_columns {
         return message + &explanation;
     }
@@ -139,7 +141,12 @@ fn listed<'w>(places: &[String], noun: (&str, &str), verb: (&'w str, &'w str)) -
 }
 
 /// Explains why fields do not go to columns that have the same name, or another spelling of it.
-fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
+fn alike<T: Table>(
+    left: &UnmappedFields<'_>,
+    places: &[String],
+    mapping: &Mapping<T>,
+    is_in_array: bool,
+) -> String {
     let section = &mapping.section;
     let found: Vec<(&String, &str)> = places
         .iter()
@@ -171,8 +178,17 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
         return format!(", because columns.{column} takes the record key. {choice}");
     }
 
-    let other_use =
-        format!("map the field to another column, or set exclude = [{}] to drop it", names::field(place));
+    if section.soft.as_ref().is_some_and(|soft| soft.value == column) && !section.writes_tombstones() {
+        let raw = left.iter().find_map(|(name, part)| match part {
+            UnmappedFieldPart::Whole(raw) if name == place => Some(*raw),
+            _ => None,
+        });
+        let advice = mapping.delete_mark_advice(place, raw.unwrap_or("null"), is_in_array);
+        return format!(", and column {column} is filled by the option delete. {advice}");
+    }
+
+    let exclude = section.excluded.line_with(std::slice::from_ref(place));
+    let other_use = format!("map the field to another column, or set {exclude} to drop it");
     let entry = format!("columns.{} = \"{root}.{place}\"", toml_key(column));
     match filled_by {
         Some(option) => format!(" (column {column} is filled by {option} instead; {other_use})"),

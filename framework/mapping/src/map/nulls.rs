@@ -90,6 +90,23 @@ impl<T: Table> Mapping<T> {
         }
     }
 
+    /// Returns the line that gives the entry of a column or a parameter a further option, such as
+    /// `optional = true`. It repeats the other options, because it replaces the entry.
+    pub(crate) fn entry_with(&self, column: usize, option: &str) -> String {
+        let entry = self.entry_name(column);
+        let options = self.section.columns.get(&self.table.columns()[column].name).map(|entry| &entry.value);
+        let is_unprintable =
+            options.is_some_and(|options| options.written.is_empty() && options.describes_value());
+        if is_unprintable || self.is_selection() {
+            return format!("{option} in {entry}");
+        }
+
+        let name = option.split_inclusive('=').next().unwrap_or(option);
+        let written = options.iter().flat_map(|options| &options.written).map(String::as_str);
+        let written = written.filter(|other| !other.starts_with(name));
+        format!("{entry} = {{ {} }}", Vec::from_iter(written.chain([option])).join(", "))
+    }
+
     /// Returns the option `optional` in the entry of a column or a parameter.
     pub(crate) fn own_optional(&self, column: usize) -> Option<bool> {
         let name = &self.table.columns()[column].name;

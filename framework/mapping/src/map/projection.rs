@@ -139,8 +139,8 @@ pub(crate) enum UnmappedFieldPart<'b> {
     Fields(UnmappedFields<'b>),
 }
 
-/// Returns the paths of unmapped fields, with dots between the names. It returns at most one more than a
-/// message shows.
+/// Returns the paths of unmapped fields, with dots between the names. It returns at most
+/// [`names::COLLECTED_MAX`].
 pub(crate) fn paths(left: &[(Cow<'_, str>, UnmappedFieldPart<'_>)]) -> Vec<String> {
     let mut places = Vec::new();
     add_paths(left, "", &mut places);
@@ -149,7 +149,7 @@ pub(crate) fn paths(left: &[(Cow<'_, str>, UnmappedFieldPart<'_>)]) -> Vec<Strin
 
 fn add_paths(left: &[(Cow<'_, str>, UnmappedFieldPart<'_>)], above: &str, places: &mut Vec<String>) {
     for (name, rest) in left {
-        if places.len() > names::SHOWN {
+        if places.len() == names::COLLECTED_MAX {
             return;
         }
         let place = format!("{above}{name}");
@@ -248,6 +248,6 @@ mod tests {
         let Some(UnmappedFieldPart::Fields(left)) = used(&["a.x"]).unmapped(&raw).unwrap() else {
             panic!("nothing left")
         };
-        assert_eq!(paths(&left).len(), names::SHOWN + 1);
+        assert_eq!(paths(&left).len(), names::COLLECTED_MAX);
     }
 }

@@ -81,9 +81,9 @@ fn header_names(roots: &[PathRoot<'_>]) -> Vec<String> {
     present
 }
 
-/// Adds a name to a list for a message, unless it is there already or the list is too long to be shown.
+/// Adds a name to a list for a message, unless it is there already or the list is full.
 pub(super) fn add_name(present: &mut Vec<String>, name: &str) {
-    if present.len() <= names::SHOWN && !present.iter().any(|one| one == name) {
+    if present.len() < names::COLLECTED_MAX && !present.iter().any(|one| one == name) {
         present.push(names::kept(name));
     }
 }

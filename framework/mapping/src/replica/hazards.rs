@@ -9,7 +9,7 @@ use oncesink_engine::internal::tables::{
 use super::target::PUBLISH_VIA_ROOT;
 use super::trigger_writes::written_tables;
 use crate::batch::encode::TopicMappings;
-use crate::config::quoting::toml_string;
+use crate::config::quoting::{extended_list, toml_string};
 use crate::map::mapping::Mapping;
 use crate::table::column::Table;
 use crate::table::object::TableObject;
@@ -47,7 +47,7 @@ impl<T: Table> TopicMappings<T> {
 
 impl<T: Table> Mapping<T> {
     /// Returns whether `accept_in_copy` lists an object. An entry may omit the schema, or also the table.
-    pub(super) fn accepts(&self, object: &TableObject) -> bool {
+    pub(crate) fn accepts(&self, object: &TableObject) -> bool {
         let full_name = match object {
             TableObject::ForeignKey { name, .. }
             | TableObject::DeleteAction { name, .. }
@@ -101,8 +101,15 @@ impl<T: Table> Mapping<T> {
         };
 
         let is_persistent = matches!(object, TableObject::PersistentTrigger { .. });
+        let entry = format!("{table}.{name}");
         let object = HazardousObject {
-            entry: toml_string(&format!("{table}.{name}")),
+            entries: self
+                .section
+                .accepted_in_copy
+                .iter()
+                .chain([&entry])
+                .map(|one| toml_string(one))
+                .collect(),
             drop_sql: fix,
             is_off_in_replica_mode: !is_persistent,
         };
@@ -116,6 +123,10 @@ impl<T: Table> Mapping<T> {
 
     /// Returns when a trigger changes the copy and how, or `None` if it is not known to.
     fn harm_of_trigger(&self, name: &str) -> Option<(HazardCondition, String)> {
+        if self.search_column_of(name).is_some() {
+            return None;
+        }
+
         let fired = self.table.behaviour().fired_triggers(&self.section);
         let triggers =
             Vec::from_iter(fired.filter(|trigger| trigger.name == name && trigger.is_for_each_row));
@@ -142,10 +153,10 @@ impl<T: Table> Mapping<T> {
         }
         Decision::InheritedTable.label(format_args!(
             "it inherits from {parent}, which the sink also writes, so its rows can be copied twice. Snapshot that \
-             table with SELECT * FROM ONLY in snapshot.select.statement.overrides, and then set accept_in_copy = \
-             [{}] in the table mapping. If {parent} has no rows of its own, you can remove its topic from the sink \
+             table with SELECT * FROM ONLY in snapshot.select.statement.overrides, and then set {} in the \
+             table mapping. If {parent} has no rows of its own, you can remove its topic from the sink \
              instead, which ends its copy",
-            toml_string(&self.table.display())
+            extended_list("accept_in_copy", &self.section.accepted_in_copy, &[self.table.display()])
         ))
     }
 }

@@ -162,6 +162,11 @@ fn describe_object<T: Table>(
         TableObject::UnvalidatedConstraint { name, fix } => format!(
             "constraint {name} is NOT VALID, so old rows of the source can violate it and stop the sink. Run: {fix}"
         ),
+        TableObject::Trigger { name, .. } | TableObject::PersistentTrigger { name, .. }
+            if mapping.search_column_of(name).is_some() =>
+        {
+            return None;
+        }
         TableObject::Trigger { name, .. } => {
             format!("trigger {name} fires for copied rows, and can change the copy. {USE_REPLICA_MODE}")
         }
@@ -180,8 +185,15 @@ fn describe_object<T: Table>(
 
         // Its foreign key has a warning.
         TableObject::DeleteAction { .. } => return None,
-        // This is the purpose of replica mode.
-        TableObject::DisabledTrigger { .. } => return None,
+        // Turning off any other trigger is the purpose of replica mode.
+        TableObject::DisabledTrigger { name, fix } => format!(
+            "replica mode turns off trigger {name}, which computes column {}. If the events lack that column, \
+             run: {}",
+            mapping.search_column_of(name)?,
+            fix.as_ref()?
+        ),
+        // It is also listed like any other trigger.
+        TableObject::SearchTrigger { .. } => return None,
         // `lost_cascades` reports this, because it depends on the source database, which only records show.
         TableObject::DisabledAction { .. } => return None,
         // These are examined for every write mode, in `map::time_zone`.

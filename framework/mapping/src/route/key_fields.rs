@@ -2,8 +2,9 @@
 
 use oncesink_engine::internal::manual::KEY_FIELDS_WITHOUT_COLUMN;
 use oncesink_engine::internal::names;
+use oncesink_engine::internal::path::Path;
 
-use crate::config::quoting::toml_key;
+use crate::config::quoting::{extended_list, toml_key};
 use crate::decode::error::RecordError;
 use crate::map::key_advice::MERGES_EQUAL_KEYS;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
@@ -70,16 +71,20 @@ fn message<T: Table>(mapping: &Mapping<T>, left: &UnmappedFields<'_>) -> String 
     let option = places
         .iter()
         .find_map(|place| key_columns().find_map(|name| crate::map::messages::naming_option(place, name)));
+
+    let entry = |path: &Vec<String>| Path::Key(path.clone()).to_string().replacen("key.", "", 1);
+    let ignored = Vec::from_iter(mapping.section.ignored_key_fields.iter().map(entry));
+    let ignore = extended_list("ignore_key_fields", &ignored, &places);
     match option {
         Some(option) if mapping.matcher.is_exact() => {
             format!("{what} (names are compared exactly: set names = {option:?})")
         }
         _ if !left.iter().any(|(name, _)| mapping.distinguishes_rows(name)) => {
-            format!("{what} (set ignore_key_fields = [{list}] to drop {them})")
+            format!("{what} (set {ignore} to drop {them})")
         }
         _ if mapping.is_selection() => format!(
             "{what}, so records with different keys would change the same row. Add {them} to the option key, or \
-             set ignore_key_fields = [{list}] if such records should overwrite and delete each other"
+             set {ignore} if such records should overwrite and delete each other"
         ),
         _ => format!(
             "{what}, so records with different keys would change the same row. The option key of {} is {:?}. \

@@ -3,12 +3,14 @@
 //!
 //! The check of a row judges each top-level field as a whole, and passes `meta` because something reads it.
 //! This search enters such objects, and also covers the value around nested rows. [`treatment`] says what
-//! happens to the fields that it finds. [`counter`] counts those that `unknown_fields` collects or ignores.
+//! happens to the fields that it finds. [`counter`] counts those that `unknown_fields` collects or ignores,
+//! and [`exclusions`] chooses the entries of `exclude` that a message offers.
 //!
 //! Invariants: the search changes no row, and visits each part of a value in at most one step. Its time is
 //! linear in the number of fields.
 
 pub(crate) mod counter;
+mod exclusions;
 mod path_cache;
 mod report;
 mod treatment;
@@ -46,11 +48,13 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
         };
         let mut in_row = in_row.iter().filter(may_have_unread).peekable();
 
+        // One doubt covers both searches, so that one answer ends it.
+        let (mut of_row, mut around_rows) = (None, None);
         if self.action == RowAction::Write && in_row.peek().is_some() {
-            let mut search = Search::new(self, value, true);
+            let search = of_row.insert(Search::new(self, value, true));
             if search.owners().next().is_some_and(is_this_mapping) {
                 in_row.for_each(|field| search.visit_top_level(field.name.clone(), field.field));
-                search.report()?;
+                search.reject_unknown_fields()?;
             }
         }
 
@@ -58,10 +62,12 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
         let is_first_step = self.is_first_row() && input.mappings().next().is_some_and(is_this_mapping);
         if is_first_step && self.action != RowAction::Clear && input.delete_count == 0 && !input.has_parent()
         {
-            let mut search = Search::new(self, value, false);
+            let search = around_rows.insert(Search::new(self, value, false));
             search.search_value();
-            search.report()?;
+            search.reject_unknown_fields()?;
         }
+
+        report::note_undecided_fields([of_row.as_ref(), around_rows.as_ref()]);
         Ok(())
     }
 }

@@ -117,7 +117,7 @@ impl<'b> RowBuilder<'b> {
             mapping.unknown_field_error(
                 step.input.record,
                 unmapped,
-                messages::without_column(unmapped, mapping, &self.cells),
+                messages::without_column(unmapped, mapping, &self.cells, step.element.is_some()),
             )
         })
     }

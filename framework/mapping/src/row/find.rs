@@ -366,9 +366,9 @@ impl<'b> RowBuilder<'b> {
                 _ if found.is_some() && coalesce.is_none() => {
                     step.doubt_column(Decision::HiddenValue, column, || {
                         format!(
-                            "a null at one of its field paths hides the value at a later one. Write {} as {{ from = \
-                             [...], coalesce = true }} to take that value, or with coalesce = false to take the null",
-                            step.mapping.entry_name(column)
+                            "a null at one of its field paths hides the value at a later one. To take that value, \
+                             set {}. To take the null, write coalesce = false there",
+                            step.mapping.entry_with(column, "coalesce = true")
                         )
                     });
                     break;

@@ -31,6 +31,7 @@ mod old_key;
 mod omitted;
 mod read;
 pub(crate) mod records;
+mod search_columns;
 mod shifted_times;
 mod soft_delete;
 mod version;
@@ -184,6 +185,7 @@ impl<'b> RowBuilder<'b> {
             self.cut_excluded_fields(step);
             self.clear_placeholders(step);
             self.note_own_delete_mark(step);
+            self.note_filled_search_columns(step);
             self.complete_written_row(step).map_err(reject)?;
         }
         if step.kind == StepKind::NewKey {

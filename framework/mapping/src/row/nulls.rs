@@ -8,6 +8,7 @@ use super::RowBuilder;
 use crate::config::FoundField;
 use crate::decode::document::JsonNode;
 use crate::decode::object::FieldValue;
+use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
 use crate::table::column::Table;
@@ -31,32 +32,51 @@ impl<'b> RowBuilder<'b> {
         }
 
         // An expression is evaluated only if it has all of its parameters.
+        let mut undecided = Vec::new();
         for group in &step.mapping.null_groups {
             if self.cells[group.clone()].iter().any(Option::is_none)
                 && self.is_cleared(step, group)
-                && !self.keeps_for_unset_message(step, group)
+                && !self.keeps_for_unset_message(step, group, &mut undecided)
             {
                 group.clone().for_each(|column| self.imply_null(column, NullCause::NullObject));
             }
         }
+        if let Some(first) = undecided.first() {
+            step.doubt_column(Decision::UnsetMessage, *first, || {
+                format!(
+                    "a Protobuf message on its field path is not set. To write NULL, set {}. To keep the stored \
+                     values, write optional = false there",
+                    entries_with(step.mapping, &undecided, "optional = true")
+                )
+            });
+        }
 
+        let mut undecided = Vec::new();
         for column in &step.mapping.unclearable {
             if self.cells[*column].is_none() && self.is_cleared(step, &(*column..*column + 1)) {
-                step.doubt_column(Decision::NullObject, *column, || {
-                    format!(
-                        "its field path leads through a null, but the column is NOT NULL. To keep the stored \
-                         value, set optional = false in {}, as in {{ from = \"...\", optional = false }}",
-                        step.mapping.entry_name(*column)
-                    )
-                });
+                undecided.push(*column);
             }
+        }
+        if let Some(first) = undecided.first() {
+            step.doubt_column(Decision::NullObject, *first, || {
+                format!(
+                    "its field path leads through a null, but the column is NOT NULL. To keep the stored values, \
+                     set {}",
+                    entries_with(step.mapping, &undecided, "optional = false")
+                )
+            });
         }
     }
 
     /// Returns whether a group stays as it is, because a Protobuf message on its path is not set. That can
     /// mean a removal or no change, so the option `optional` must decide. With `true`, the cell is null
-    /// already.
-    fn keeps_for_unset_message<T: Table>(&self, step: &RowStep<'_, 'b, T>, group: &Range<usize>) -> bool {
+    /// already. The cells that lack the option are added to `undecided`.
+    fn keeps_for_unset_message<T: Table>(
+        &self,
+        step: &RowStep<'_, 'b, T>,
+        group: &Range<usize>,
+        undecided: &mut Vec<usize>,
+    ) -> bool {
         let mapping = step.mapping;
         let is_unset = |column: &usize| {
             let mut sources = mapping.sources[*column].iter().flat_map(ColumnSource::each);
@@ -70,13 +90,9 @@ impl<'b> RowBuilder<'b> {
 
         let keeps = mapping.own_optional(column) == Some(false);
         if !keeps {
-            step.doubt_column(Decision::UnsetMessage, column, || {
-                format!(
-                    "a Protobuf message on its field path is not set. In {}, set optional = true to write NULL, \
-                     or optional = false to keep the stored value",
-                    mapping.entry_name(column)
-                )
-            });
+            let others = (column + 1..group.end).filter(is_unset);
+            undecided.push(column);
+            undecided.extend(others.filter(|cell| mapping.own_optional(*cell).is_none()));
         }
         keeps
     }
@@ -176,4 +192,16 @@ impl<'b> RowBuilder<'b> {
 
         (0..rest.len()).map_while(move |depth| first?.below(&rest[..depth]))
     }
+}
+
+/// Returns the lines that give these columns or parameters an option. Expressions can share a parameter.
+#[cold]
+fn entries_with<T: Table>(mapping: &Mapping<T>, columns: &[usize], option: &str) -> String {
+    let mut lines = Vec::new();
+    for line in columns.iter().map(|column| mapping.entry_with(*column, option)) {
+        if !lines.contains(&line) {
+            lines.push(line);
+        }
+    }
+    lines.join("; ")
 }

@@ -35,9 +35,9 @@ impl<'b> RowBuilder<'b> {
             if text.is_some_and(|text| Decimal::parse(text.trim_matches(' ')).is_some()) {
                 step.doubt_column(Decision::CsvOperand, *column, || {
                     format!(
-                        "this CSV value looks like a number, and the SQL gives another result for a text. In {}, \
-                         set as = \"number\" or as = \"text\"",
-                        mapping.entry_name(*column)
+                        "this CSV value looks like a number, and the SQL gives another result for a text. To pass \
+                         a number, set {}. To pass a text, write as = \"text\" there",
+                        mapping.entry_with(*column, "as = \"number\"")
                     )
                 });
             }

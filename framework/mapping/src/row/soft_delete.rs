@@ -7,7 +7,6 @@ use super::RowBuilder;
 use crate::config::{FieldPath, FoundField};
 use crate::decode::document::JsonNode;
 use crate::decode::object::FieldValue;
-use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
 use crate::table::column::Table;
 
@@ -15,17 +14,17 @@ impl<'b> RowBuilder<'b> {
     #[inline]
     pub(super) fn note_own_delete_mark<T: Table>(&self, step: &RowStep<'_, 'b, T>) {
         let Some((name, field)) = &self.fields.own_delete_mark else { return };
-        let sources = &step.mapping.sources;
-        let Some(column) = sources.iter().position(|source| *source == Some(ColumnSource::DeleteMark)) else {
-            return;
-        };
+        let Some(column) = step.mapping.delete_mark_column() else { return };
 
         if !is_accounted_for(step, name) && self.differs_from_cell(step, column, field) {
             step.doubt_column(Decision::OwnDeleteMark, column, || {
+                let advice = step.mapping.delete_mark_advice(
+                    name,
+                    self.arena.json(field.value),
+                    step.element.is_some(),
+                );
                 format!(
-                    "the record has its own value for this column, but the column says whether the sink has applied \
-                     a delete. If that field marks deleted rows, test it in delete_when. Otherwise add {name:?} to \
-                     exclude"
+                    "the record has its own value for this column, which the option delete fills. {advice}"
                 )
             });
         }

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use async_trait::async_trait;
-use oncesink_engine::internal::sink::{BuiltInSink, SinkFacts};
+use oncesink_engine::internal::sink::{BuiltInSink, ReloadNeed, SinkFacts};
 use oncesink_engine::internal::store::events::TableKeys;
 use oncesink_engine::internal::tables::{RecordedKeys, TargetTable, TopicHazards};
 use oncesink_engine::internal::unknown_fields::NewField;
@@ -32,6 +32,11 @@ impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
     fn can_duplicate(&self, topic: &str) -> bool {
         let mappings = self.mappings.all_of(topic).unwrap_or_default();
         mappings.iter().any(|mapping| mapping.doubles() || mapping.may_double())
+    }
+
+    fn reload_need(&self, topic: &str) -> ReloadNeed {
+        let mappings = self.mappings.all_of(topic).unwrap_or_default();
+        mappings.into_iter().map(super::guards::reload_need).max().unwrap_or(ReloadNeed::Nothing)
     }
 
     fn table_keys(&self, topic: &str) -> Vec<TableKeys> {

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use oncesink_engine::internal::sink::ReloadNeed;
 use oncesink_engine::internal::store::StoredSinkName;
 use oncesink_engine::{Batch, Class, Failure, Reason, SinkError};
 
 use super::{Database, StoredOffsetRow, TableSink};
 use crate::batch::changes::RecordPosition;
+use crate::config::TruncateAction;
 use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::table::column::Table;
@@ -14,6 +16,28 @@ use crate::table::column::Table;
 /// Returns whether the partition of an offset row is written to this table.
 pub(super) fn writes_to_table((_, _, _, sink): &StoredOffsetRow, target: &str) -> bool {
     sink.as_deref().and_then(StoredSinkName::parse).is_some_and(|sink| sink.has_table(target))
+}
+
+/// Returns whether a repeated record may fire a trigger with unknown code.
+fn may_fire_triggers<T: Table>(mapping: &Mapping<T>) -> bool {
+    mapping.repeated_triggers().next().is_some()
+        || (mapping.table.behaviour().has_hidden_triggers && !mapping.section.has_harmless_triggers())
+}
+
+/// Returns what it takes to write the records of a mapping again. An expression may read the stored row, and
+/// a truncate also deletes the rows of others.
+pub(super) fn reload_need<T: Table>(mapping: &Mapping<T>) -> ReloadNeed {
+    let is_plain_upsert = mapping.mode == Mode::Upsert
+        && !mapping.doubles()
+        && !may_fire_triggers(mapping)
+        && mapping.merge.expressions.is_empty()
+        && mapping.section.truncate != Some(TruncateAction::Apply);
+
+    match is_plain_upsert {
+        _ if mapping.is_statement() => ReloadNeed::Unknown,
+        true => ReloadNeed::Nothing,
+        false => ReloadNeed::EmptyTables,
+    }
 }
 
 impl<D: Database, C> TableSink<D, C> {
@@ -56,10 +80,7 @@ impl<D: Database, C> TableSink<D, C> {
                 return Ok(false);
             }
 
-            let behaviour = mapping.table.behaviour();
-            let may_fire_triggers = mapping.repeated_triggers().next().is_some()
-                || (behaviour.has_hidden_triggers && !mapping.section.has_harmless_triggers());
-            let must_be_empty = mapping.doubles() || mapping.may_double() || may_fire_triggers;
+            let must_be_empty = mapping.doubles() || mapping.may_double() || may_fire_triggers(mapping);
             if must_be_empty && mapping.absent.is_none() && D::holds_rows(tx, &mapping.table).await? {
                 return Ok(false);
             }

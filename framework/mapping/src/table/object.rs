@@ -24,6 +24,9 @@ pub enum TableObject {
     DisabledTrigger { name: String, fix: Option<String> },
     /// A trigger that fires even in replica mode. `is_deliberate` says that its owner has asked for that.
     PersistentTrigger { name: String, fix: String, is_deliberate: bool },
+    /// A trigger that only computes a column for text search from the other columns of its row. It is also
+    /// listed like any other trigger.
+    SearchTrigger { name: String, column: String },
     /// For lack of a privilege, the upsert of an existing row draws a number from a small sequence.
     WastedSequence { column: String, fix: String },
     /// For lack of a privilege, upserts can spare a small sequence only by writing their rows singly.

@@ -66,7 +66,7 @@ fn own_soft_delete_value_is_bad_only_if_it_differs() -> Case {
         ],
     )
     .bad([("unsaid", 0, 0, "ambiguous", Some("gone"))])
-    .advice(["test it in delete_when", r#"add "gone" to exclude"#])
+    .advice([r#"delete_when."value.gone" = true"#, r#"exclude = ["gone"]"#])
     .rows("SELECT count(*) FROM unsaid WHERE NOT gone", ["4"])
     .rows("SELECT count(*) FROM excluded WHERE NOT gone", ["4"])
     .rows("SELECT id FROM tested WHERE gone", ["1"])

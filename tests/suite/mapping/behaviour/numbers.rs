@@ -40,7 +40,7 @@ fn csv_number_in_a_computation_needs_a_type() -> Case {
         &[v("1,03")],
     )
     .bad([("unsaid", 0, 0, "ambiguous", Some("n"))])
-    .advice([r#"In columns.n, set as = "number" or as = "text""#])
+    .advice([r#"set columns.n = { as = "number" }"#, r#"as = "text""#])
     .rows("SELECT n FROM advised", ["0"])
     .rows("SELECT n FROM assigned", ["3"])
     .rows("SELECT n FROM listed ORDER BY n", ["3", "7"])

@@ -60,7 +60,7 @@ fn null_above_a_not_null_column_needs_a_decision() -> Case {
         &[kv("1", r#"{"n":1}"#), kv("1", r#"{"n":2,"address":null}"#)],
     )
     .bad([("unsaid", 0, 1, "ambiguous", Some("town"))])
-    .advice(["optional = false in columns.town"])
+    .advice([r#"columns.town = { from = "value.address.town", optional = false }"#])
     .rows("SELECT town, n FROM unsaid", ["Ulm|1"])
     .rows("SELECT town, n FROM advised", ["Ulm|2"])
 }

@@ -166,7 +166,7 @@ impl<'c> RegistryClient<'c> {
             Some(subject) => contexts::prefix(subject).to_owned(),
             None => contexts::find(&self.http, url, lookup)?,
         };
-        let rule = rule.map(|rule| rule.refusal());
+        let rule = rule.map(|rule| rule.refusal(&self.settings.ignore_rules));
         Ok(FetchedSchema { schema: ReferenceResolver::new(&self.http, url).resolve(stored, &context)?, rule })
     }
 

@@ -48,11 +48,12 @@ impl Rule {
     }
 
     /// Explains why records with this rule are rejected. The text completes the sentence "schema 7 ...".
-    pub(super) fn refusal(&self) -> String {
+    pub(super) fn refusal(&self, ignored: &[String]) -> String {
         let (name, executor) = (&self.name, self.executor.as_deref().unwrap_or("no type"));
+        let entries = Vec::from_iter(ignored.iter().chain([name]));
         format!(
             "has the rule {name:?} ({}), which changes records when they are read. oncesink does not run rules \
-             and cannot decrypt fields. To store the fields as they are in Kafka, set ignore_rules = [{name:?}] \
+             and cannot decrypt fields. To store the fields as they are in Kafka, set ignore_rules = {entries:?} \
              in [schema_registry]",
             executor.escape_debug()
         )

@@ -80,8 +80,12 @@ decisions! {
         answers: [
             "Map the field in `columns`."
                 => "Its column gets the value.",
-            "List it in `exclude`."
-                => "The rows are written without it.",
+            "List `\"value.*\"` or the object around the field in `exclude`. The message offers neither \
+                if it would empty a flattened column, or hide the fields of other rows."
+                => "The rows are written without it, and without future fields in that place. An entry \
+                    that covers the path in `rows` also accepts records that lack the rows.",
+            "List only the field in `exclude`."
+                => "The rows are written without it. Each further field needs another decision.",
         ],
         manual: PARTLY_READ_OBJECTS,
     }
@@ -208,7 +212,10 @@ decisions! {
     CsvOperand {
         name: "csv_operand",
         scope: Record,
-        situation: "SQL computes with a CSV value or compares it, and the value looks like a number.",
+        situation: "SQL on MySQL, MariaDB or SQLite computes with a CSV value or compares it, and the value \
+            looks like a number. There is no decision if every use of the parameter is an operand of `+`, \
+            `-` or `*`, in which case the statement gets a number. Neither is there if every use is a whole \
+            item of `VALUES`, a whole assigned value or the argument of `CAST`.",
         options: ["as"],
         answers: [
             "Set the parameter's `as = \"number\"`."
@@ -415,11 +422,15 @@ decisions! {
         name: "own_delete_mark",
         scope: Record,
         situation: "A record has its own value for the column of a soft delete, and the sink would write \
-            another.",
-        options: ["delete_when", "exclude"],
+            another. That holds for every value of `unknown_fields`. A null is accepted, and so is a value \
+            that the sink writes anyway.",
+        options: ["delete_when", "delete", "exclude"],
         answers: [
             "Test the field in `delete_when`."
-                => "The record marks its row as deleted.",
+                => "The record marks its row as deleted, and changes no other column. A time column gets \
+                    the record's timestamp, not the time in the field.",
+            "If `delete_when` is in use or cannot test the field, name another column in `delete`."
+                => "The field fills its column like any other.",
             "List the field in `exclude`."
                 => "The row is written as one that is not deleted.",
         ],
@@ -512,6 +523,8 @@ decisions! {
                 => "The row is deleted, and the child rows follow their own events.",
             "Set it to `\"children-first\"` if the application changes the child rows itself."
                 => "The effect is the same.",
+            "Otherwise, set it to `\"accept-orphans\"`."
+                => "The row is deleted, and its child rows stay as they are until you remove them.",
         ],
         manual: MYSQL_SOURCE,
     }
@@ -528,6 +541,21 @@ decisions! {
                 => "It stays in effect.",
             "Drop the object."
                 => "The rows are written as the events have them.",
+        ],
+        manual: OBJECTS_THAT_SPOIL_A_COPY,
+    }
+
+    SearchTrigger {
+        name: "search_trigger",
+        scope: Record,
+        situation: "An event has a value for a column of a copy that `tsvector_update_trigger` or \
+            `tsvector_update_trigger_column` computes.",
+        options: ["accept_in_copy"],
+        answers: [
+            "List the trigger in `accept_in_copy`."
+                => "The column gets the value that the trigger computes.",
+            "Drop the trigger."
+                => "The column gets the value that the event has.",
         ],
         manual: OBJECTS_THAT_SPOIL_A_COPY,
     }

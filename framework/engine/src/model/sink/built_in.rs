@@ -14,6 +14,17 @@ use crate::model::recorded_keys::RecordedKeys;
 use crate::model::store::events::{NewField, TableKeys};
 use crate::model::tables::{TableAlteration, TargetTable};
 
+/// What it takes to write a topic again from its beginning, ordered from the least to the most.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ReloadNeed {
+    /// All mappings are plain upserts, so each record only overwrites or deletes its row.
+    Nothing,
+    /// The tables must be empty, which the sink can see.
+    EmptyTables,
+    /// The target must be empty, but the sink may be unable to see that.
+    Unknown,
+}
+
 /// The answers that need no transaction. They do not depend on the type of the store.
 pub trait SinkFacts: Send + Sync {
     /// Returns whether it is certain that no statement of the sink ends the transaction, although some may be
@@ -42,6 +53,12 @@ pub trait SinkFacts: Send + Sync {
     fn can_duplicate(&self, topic: &str) -> bool {
         let _ = topic;
         false
+    }
+
+    /// Returns what it takes to write a topic again from its beginning.
+    fn reload_need(&self, topic: &str) -> ReloadNeed {
+        let _ = topic;
+        ReloadNeed::Unknown
     }
 
     /// Returns the keys by which a topic's records find their rows. A table that is written without a key is

@@ -17,6 +17,7 @@ mod tests;
 pub(crate) use self::evidence::{StartGuard, TopicStart, TopicStarts};
 use crate::model::position::StartPolicy;
 use crate::model::settings::OnExpired;
+use crate::model::sink::ReloadNeed;
 
 /// What the store and this process know about a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,11 +47,13 @@ enum StartOption {
 struct TargetFacts {
     is_repeat_harmful: bool,
     is_known_empty: bool,
+    reload_need: ReloadNeed,
 }
 
 impl TargetFacts {
     /// What is assumed of a target that has not been examined.
-    const UNKNOWN: Self = Self { is_repeat_harmful: true, is_known_empty: false };
+    const UNKNOWN: Self =
+        Self { is_repeat_harmful: true, is_known_empty: false, reload_need: ReloadNeed::Unknown };
 }
 
 /// Everything on which the start of a topic depends.

@@ -77,14 +77,13 @@ impl ParsedExpression {
         let mut probe_section =
             TableMappingSection { is_debezium: section.is_debezium, ..TableMappingSection::default() };
         let assignment = format!("SET c = {sql}");
-        let operands = dialect.operands(&assignment);
         for parameter in parameters {
             let written = section.columns.get(&parameter.name);
             let keys = written.map(|keys| keys.value.clone()).unwrap_or_default();
             // A parameter and a column that match the same field must spell it alike, or it is ambiguous.
             let field = Some(resolve(&parameter.name));
-            let is_operand = operands.contains(&parameter.name.as_str());
-            let value = ColumnOptions { sql: None, add: false, field, is_operand, ..keys };
+            let usage = dialect.parameter_use(&assignment, &parameter.name);
+            let value = ColumnOptions { sql: None, add: false, field, usage, ..keys };
             let at = written.map_or(&option.at, |keys| &keys.at).clone();
             probe_section.columns.insert(parameter.name, Located { value, at });
         }

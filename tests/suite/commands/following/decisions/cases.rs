@@ -45,6 +45,10 @@ pub(super) fn case(decision: Decision) -> Case {
             prints  {"table":"t","insert":{"id":1,"city":"Ulm","zip":"89073"}}
         "#, r#"
             mapping <<exclude = \[.*?\]>>
+            line    {"value":{"id":2,"address":{"city":"Hof","street":"Ring"}}}
+            prints  {"table":"t","insert":{"id":1,"city":"Ulm"}}; {"table":"t","insert":{"id":2,"city":"Hof"}}
+        "#, r#"
+            mapping <<only that data, set (exclude = \["value.address.zip"\])>>
             prints  {"table":"t","insert":{"id":1,"city":"Ulm"}}
         "#]),
 
@@ -54,7 +58,7 @@ pub(super) fn case(decision: Decision) -> Case {
             line    {"value":{"a":null,"b":1}}
             provoke 0
         "#, &[r#"
-            mapping columns.n = { from = ["value.a", "value.b"], <<coalesce = true>> }
+            mapping <<columns.n = \{.*?\}>>
             prints  {"table":"t","insert":{"n":1}}
         "#, r#"
             mapping columns.n = { from = ["value.a", "value.b"], <<coalesce = false>> }
@@ -67,7 +71,7 @@ pub(super) fn case(decision: Decision) -> Case {
             line    {"key":1,"value":{"n":2,"address":null}}
             provoke 0
         "#, &[r#"
-            mapping <<optional = false in (columns\.\w+)>>.<<optional = false>>
+            mapping <<columns.city = \{.*?\}>>
             prints  {"table":"t","upsert":{"id":1,"n":2}}
         "#]),
 
@@ -80,10 +84,10 @@ pub(super) fn case(decision: Decision) -> Case {
             line    {"key":1,"value_hex":"0802"}
             provoke 0
         "#, &[r#"
-            mapping <<In (columns\.\w+)>>.<<optional = true>>
+            mapping <<columns.city = \{.*?\}>>
             prints  {"table":"t","upsert":{"id":1,"city":null,"n":2}}
         "#, r#"
-            mapping <<In (columns\.\w+)>>.<<optional = false>>
+            mapping <<(columns.city = \{.*?)optional = true>><<optional = false>> }
             prints  {"table":"t","upsert":{"id":1,"n":2}}
         "#]),
 
@@ -167,10 +171,10 @@ pub(super) fn case(decision: Decision) -> Case {
             record  - 10
             provoke 4 $RUN
         "#, &[r#"
-            mapping <<In (columns\.\w+)>>.<<as = "number">>
+            mapping <<columns.n = \{.*?\}>>
             rows    is_less => 0
         "#, r#"
-            mapping <<In (columns\.\w+)>>.<<as = "text">>
+            mapping columns.n = { <<as = "text">> }
             rows    is_less => 1
         "#]),
 
@@ -201,7 +205,7 @@ pub(super) fn case(decision: Decision) -> Case {
             mapping columns.doc.<<keep = \[.*?\]>>
             prints  {"table":"t","insert":{"doc":{"pin":"7","n":1}}}
         "#, r#"
-            mapping exclude = [<<write (".*?") in exclude>>]
+            mapping <<exclude = \[.*?\]>>
             prints  {"table":"t","insert":{"doc":{"n":1}}}
         "#]),
 
@@ -365,15 +369,20 @@ pub(super) fn case(decision: Decision) -> Case {
         "#]),
 
         Decision::OwnDeleteMark => (Setting::Offline, r#"
-            table   id bigint PRIMARY KEY, gone boolean
-            mapping mode = "upsert"; delete = "soft:gone"; unknown_fields = "ignore"
+            table   id bigint PRIMARY KEY, gone boolean, removed boolean
+            mapping mode = "upsert"; delete = "soft:gone"
             line    {"key":1,"value":{"gone":true}}
             provoke 0
         "#, &[r#"
-            mapping <<test it in (delete_when)>>."value.gone" = true
+            mapping <<set (delete_when.*? = true)>>
             prints  {"table":"t","soft-delete":{"id":1,"gone":true}}
         "#, r#"
-            mapping exclude = [<<add (".*?") to exclude>>]
+            mapping delete_when."header.op" = "delete"
+            provoke 0
+            mapping <<name another column in the option (delete)>> = "soft:removed"
+            prints  {"table":"t","upsert":{"id":1,"gone":true,"removed":false}}
+        "#, r#"
+            mapping <<exclude = \[.*?\]>>
             prints  {"table":"t","upsert":{"id":1,"gone":false}}
         "#]),
 
@@ -469,8 +478,18 @@ pub(super) fn case(decision: Decision) -> Case {
             mapping <<source_cascades = "logged">>
             rows    id => 2
         "#, r#"
-            mapping source_cascades = <<"children-first">>
+            mapping <<source_cascades = "children-first">>
             rows    id => 2
+        "#, r#"
+            mapping <<source_cascades = "accept-orphans">>
+            sql     INSERT INTO child VALUES (1), (2), (NULL)
+            rows    id, (SELECT count(*) FROM child) => 2|3
+            manual  docs/guides/copying-a-database.md
+            fill    order_lines child
+            fill    order_id parent
+            fill    orders $T
+            sql     <<(?s)DELETE FROM child.*?;>>
+            rows    id, (SELECT count(*) FROM child), (SELECT sum(parent) FROM child) => 2|2|2
         "#]),
 
         Decision::ObjectInCopy => (Setting::Postgres, r#"
@@ -490,6 +509,23 @@ pub(super) fn case(decision: Decision) -> Case {
         "#, r#"
             sql     <<Run: (DROP .*;)>>
             rows    name => Ada
+        "#]),
+
+        Decision::SearchTrigger => (Setting::Postgres, r#"
+            table   id bigint PRIMARY KEY, title text, words tsvector
+            sql     CREATE TRIGGER search BEFORE INSERT OR UPDATE ON $T FOR EACH ROW
+                    EXECUTE FUNCTION tsvector_update_trigger(words, 'pg_catalog.simple', title)
+            mapping format = "debezium"
+            record  {"id":1} {"op":"c","after":{"id":1,"title":"One"},"source":{}}
+            rows    words => 'one':1
+            record  {"id":2} {"op":"c","after":{"id":2,"title":"Two","words":"'own'"},"source":{}}
+            provoke 4 $RUN
+        "#, &[r#"
+            mapping <<accept_in_copy = \[.*?\]>>
+            rows    words => 'one':1; 'two':1
+        "#, r#"
+            sql     <<run: (DROP .*?;)>>
+            rows    words => 'one':1; 'own'
         "#]),
 
         Decision::InheritedTable => (Setting::Postgres, r#"

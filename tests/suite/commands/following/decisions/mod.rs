@@ -1,6 +1,7 @@
 //! Provokes the stop of every decision, follows each answer that its message prints, and compares the rows.
 
 mod cases;
+mod final_answers;
 mod offline;
 
 use oncesink::internal::Decision;

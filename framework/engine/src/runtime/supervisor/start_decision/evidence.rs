@@ -11,6 +11,7 @@ use crate::model::error::Failure;
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
 use crate::model::settings::OnExpired;
+use crate::model::sink::ReloadNeed;
 use crate::model::store::built_in;
 use crate::model::store::{Identity, Store, overrides};
 use crate::model::topics::{Pattern, Topics};
@@ -34,6 +35,7 @@ pub(crate) struct TopicStart {
     pub(crate) foreign: OffsetMap,
     /// The offsets that the sink has mirrored. It is empty if the sink does not mirror.
     pub(crate) mirrored: OffsetMap,
+    pub(super) reload_need: ReloadNeed,
 }
 
 /// Finds out how the topics of one sink start.
@@ -254,6 +256,7 @@ impl StartGuard {
                 stored: of_topic(stored, topic),
                 foreign: of_topic(&foreign, topic),
                 mirrored: if self.mirror_offsets { of_topic(&mirrored, topic) } else { OffsetMap::new() },
+                reload_need: target.reload_need,
             };
             (Arc::clone(topic), start)
         };

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::{Decision, StartGuard, StartOption, TopicStart, TopicStarts};
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
+use crate::model::sink::ReloadNeed;
 use crate::model::store::halts::HARMLESS_START;
 use crate::runtime::supervisor::handover::listed;
 use crate::runtime::supervisor::state::PartitionHalt;
@@ -24,15 +25,36 @@ impl StartGuard {
             Some(Decision::RefuseForeign | Decision::RefuseIncomplete) => reason,
             _ if is_harmless => format!(
                 "{reason}. If the offsets were lost, see {RECOVERING_OFFSETS}. {HARMLESS_START}, run: {}",
-                self.reset_to_earliest(&held)
+                self.reset_to_earliest(&held, "")
             ),
-            Some(Decision::RefuseLost) => format!(
-                "{reason}. {}. If the database is disposable and has none of the records, set \
-                 sinks.{}.mirror_offsets = false, which lets any loss of its offsets pass for a first start",
-                position_advice(),
+            Some(Decision::RefuseLost) => {
+                format!(
+                    "{reason}. {}. If the database was recreated, {}",
+                    position_advice(),
+                    self.reload_advice(&held)
+                )
+            }
+            _ => format!("{reason}. {}", position_advice()),
+        }
+    }
+
+    /// Says how to begin again in a database that may have rows, but none that need to be kept.
+    fn reload_advice(&self, held: &TopicStarts) -> String {
+        let starts_over = matches!(self.start, StartOption::Policy(policy) if policy != StartPolicy::Latest);
+        match held.values().map(|start| start.reload_need).max() {
+            Some(ReloadNeed::Nothing) => format!(
+                "write all records again, which can bring back erased rows and older values. Run: {}",
+                self.reset_to_earliest(held, " --write-again")
+            ),
+            Some(ReloadNeed::EmptyTables) if starts_over => {
+                "empty the sink's tables first, and start it again. They get back only what Kafka still has"
+                    .to_owned()
+            }
+            _ => format!(
+                "empty the sink's tables first. Then set sinks.{}.mirror_offsets = false for one start, which \
+                 lets any loss of offsets pass for a first start",
                 self.sink
             ),
-            _ => format!("{reason}. {}", position_advice()),
         }
     }
 
@@ -54,10 +76,10 @@ impl StartGuard {
                 "{reason}, but another program has committed offsets in that group: {}. If the target has \
                  those records, set group to a new name and set start = \"group:{}\", which skips them. If \
                  it has none, set only group to a new name. Or, to write them all, which repeats any that \
-                 it has, run: {} --write-again",
+                 it has, run: {}",
                 listed(held.values().flat_map(|start| &start.foreign).map(at)).unwrap_or_default(),
                 self.group,
-                self.reset_to_earliest(held)
+                self.reset_to_earliest(held, " --write-again")
             ),
             Some(Decision::RefuseIncomplete) => {
                 let cause = if self.start == StartOption::Policy(StartPolicy::Earliest) {
@@ -69,7 +91,7 @@ impl StartGuard {
                     "{reason}, although the sink has run before, so the target was emptied. Its totals and \
                      streams cannot be rebuilt, because {cause}. Restore the target from a backup. To \
                      accept other totals after every such loss, set on_expired. To accept them once, run: {}",
-                    self.reset_to_earliest(held)
+                    self.reset_to_earliest(held, "")
                 )
             }
             _ => {
@@ -127,8 +149,8 @@ impl StartGuard {
         Some(format!("group {:?} was advanced by another program: {}", self.group, listed(ahead)?))
     }
 
-    fn reset_to_earliest(&self, held: &TopicStarts) -> String {
+    fn reset_to_earliest(&self, held: &TopicStarts, options: &str) -> String {
         let topics = Vec::from_iter(held.keys().map(|topic| &**topic)).join(" ");
-        command(format_args!("reset {} {topics} --to earliest --reason \"...\"", self.sink))
+        command(format_args!("reset {} {topics} --to earliest{options} --reason \"...\"", self.sink))
     }
 }

@@ -61,7 +61,8 @@ impl TargetProbe {
             let is_repeat_harmful = !self.config.connector.is_built_in()
                 || sink.facts().can_duplicate(topic)
                 || sink.facts().target_tables(topic).iter().any(|table| table.repeats_triggers);
-            facts.insert(Arc::clone(topic), TargetFacts { is_repeat_harmful, is_known_empty });
+            let reload_need = sink.facts().reload_need(topic);
+            facts.insert(Arc::clone(topic), TargetFacts { is_repeat_harmful, is_known_empty, reload_need });
         }
         Ok(facts)
     }

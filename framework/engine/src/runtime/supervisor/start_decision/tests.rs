@@ -73,6 +73,7 @@ fn combinations() -> Vec<(Evidence, Vec<&'static str>)> {
                         target: TargetFacts {
                             is_repeat_harmful: has("harmful"),
                             is_known_empty: has("empty"),
+                            ..TargetFacts::UNKNOWN
                         },
                     };
                     all.push((evidence, facts));
