@@ -1,6 +1,6 @@
 //! Lays out text for a terminal: wrapping at word boundaries, tables and colour.
 //!
-//! Output that goes to a pipe or a file is never wrapped or coloured, so that each result stays on one line.
+//! Output that goes to a pipe or a file is not wrapped or coloured, so that each result stays on one line.
 
 use std::io::IsTerminal;
 
@@ -140,6 +140,19 @@ fn words(text: &str) -> Vec<&str> {
     words
 }
 
+/// Breaks a line that is longer than `width` after a sentence or a clause. A sentence that is longer than that
+/// stays whole, and so does quoted text, because both may have to be pasted.
+pub(crate) fn break_at_sentences(line: &str, width: usize) -> String {
+    let (mut is_quoted, mut previous) = (false, ' ');
+    let sentences = line.split_inclusive(|next: char| {
+        is_quoted ^= matches!(next, '"' | '`') && previous != '\\';
+        let ends_sentence = next == ' ' && matches!(previous, '.' | ';') && !is_quoted;
+        previous = next;
+        ends_sentence
+    });
+    if measure_text_width(line) > width { fill("", sentences, ROW_INDENT, width) } else { line.to_owned() }
+}
+
 /// Escapes control characters, so that text from a record or a server cannot control the terminal.
 pub(crate) fn escaped(text: &str) -> String {
     let escape = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.to_string() };
@@ -156,6 +169,16 @@ mod tests {
 
     fn rows<const N: usize>(rows: &[[&str; N]]) -> Vec<Vec<String>> {
         rows.iter().map(|row| row.map(ToOwned::to_owned).to_vec()).collect()
+    }
+
+    #[test]
+    fn a_long_line_is_broken_only_between_sentences() {
+        let line = r#"It is bad. Set exclude = ["a. b", "c; d"]. See the manual"#;
+        assert_eq!(break_at_sentences(line, 100), line);
+        assert_eq!(
+            break_at_sentences(line, 20),
+            "It is bad.\n    Set exclude = [\"a. b\", \"c; d\"].\n    See the manual"
+        );
     }
 
     #[test]

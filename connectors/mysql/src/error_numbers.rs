@@ -123,6 +123,7 @@ pub(crate) const ER_DATETIME_FUNCTION_OVERFLOW: u16 = 1441;
 pub(crate) const ER_CANT_UPDATE_USED_TABLE_IN_SF_OR_TRG: u16 = 1442;
 pub(crate) const ER_ROW_IS_REFERENCED_2: u16 = 1451;
 pub(crate) const ER_NO_REFERENCED_ROW_2: u16 = 1452;
+pub(crate) const ER_MAX_PREPARED_STMT_COUNT_REACHED: u16 = 1461;
 pub(crate) const ER_AUTOINC_READ_FAILED: u16 = 1467;
 pub(crate) const ER_NON_INSERTABLE_TABLE: u16 = 1471;
 pub(crate) const ER_PLUGIN_IS_NOT_LOADED: u16 = 1524;

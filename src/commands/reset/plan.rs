@@ -345,9 +345,13 @@ impl<'c> ResetPlan<'c> {
 /// Describes how `--to stored` changes the sink and the table that the offsets of a topic belong to.
 fn rename_lines(sink: &SinkSection, topic: &TopicIdentity, stored: &StoredOffsets) -> BTreeSet<String> {
     let new = StoredSinkName::without_name(&topic.target, &sink.name);
-    let old = stored.rows_of(&topic.name).filter_map(|row| row.sink.as_deref());
-    old.map(|old| StoredSinkName::without_name(old, &sink.name))
-        .filter(|old| *old != new)
-        .map(|old| with_sink(&sink.name, &topic.name, &format!("{}: from {old} to {new}", topic.name)))
-        .collect()
+    let line = |stored: &str| {
+        let old = StoredSinkName::without_name(stored, &sink.name);
+        let changes = StoredSinkName::parse(stored)
+            .and_then(|stored| stored.changes_in(StoredSinkName::new(&sink.name, new)));
+        let changes = changes
+            .map_or_else(|| format!("from {old} to {new}"), |changes| format!("the configuration {changes}"));
+        (old != new).then(|| with_sink(&sink.name, &topic.name, &format!("{}: {changes}", topic.name)))
+    };
+    stored.rows_of(&topic.name).filter_map(|row| line(row.sink.as_deref()?)).collect()
 }

@@ -72,7 +72,12 @@ pub(crate) async fn group(monitor: &Monitor, kafka: &KafkaSection, sink: &SinkSe
     refusal.unwrap_or_else(|error| Some(format!("group {} could not be checked: {error}", sink.group)))
 }
 
-async fn target(context: &CommandContext, sink: &SinkSection, topics: &[Arc<str>]) -> Option<String> {
+/// Returns why the sink cannot write these topics.
+pub(crate) async fn target(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topics: &[Arc<str>],
+) -> Option<String> {
     let kind = context.registry.connector(sink).ok()?;
     match kind.targets(sink, topics, &operator_name()).await {
         Ok(_) => None,

@@ -4,6 +4,7 @@
 //! sinks are still shown.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use oncesink::TopicPartition;
 use oncesink::config::SinkSection;
@@ -201,6 +202,7 @@ impl StatusReport {
             };
             report.add_sink(status, &snapshot.problems);
             report.suggest_harmless_starts(context, sink).await;
+            report.explain_unassigned_topics(context, sink).await;
             let found = obstacles::find(context, sink, kafka_error.clone()).await;
             report.obstacles.extend(found.into_iter().map(|reason| SinkProblem::of(sink, reason)));
             report.outboxes.extend(relay::waiting(context, sink).await);
@@ -245,6 +247,42 @@ impl StatusReport {
             if is_harmless.unwrap_or(false) {
                 let advice = SuggestedCommand::harmless_start(&sink.name, topic);
                 lines.iter_mut().for_each(|line| line.advice = Some(advice.clone()));
+            }
+        }
+    }
+
+    /// A process does not subscribe to a topic that it cannot write, so a fault of its target is the real
+    /// reason why no member has its partitions.
+    async fn explain_unassigned_topics(&mut self, context: &CommandContext, sink: &SinkSection) {
+        if self.without_process.contains(&sink.name) {
+            return;
+        }
+        let is_unassigned = |line: &&mut PartitionStatusLine| {
+            line.group == sink.group && line.is_wanted && line.effective_state == PartitionState::NoProcess
+        };
+        let mut unassigned = Vec::from_iter(self.lines.iter_mut().filter(is_unassigned));
+
+        // During a rebalance, one look at all topics shows that none has a fault.
+        let mut topics = Vec::from_iter(unassigned.iter().map(|line| Arc::from(line.topic.as_str())));
+        topics.dedup();
+        if topics.is_empty() || obstacles::target(context, sink, &topics).await.is_none() {
+            return;
+        }
+
+        for lines in unassigned.chunk_by_mut(|one, other| one.topic == other.topic) {
+            let topic = [Arc::from(lines[0].topic.as_str())];
+            let Some(fault) = obstacles::target(context, sink, &topic).await else { continue };
+
+            let places = Vec::from_iter(lines.iter().map(|line| line.place().to_string()));
+            self.problems.retain_mut(|problem| {
+                let is_affected =
+                    problem.sink.as_ref() == Some(&sink.name) && problem.reason == lines[0].effective_reason;
+                problem.partitions.retain(|place| !is_affected || !places.contains(place));
+                !is_affected || !problem.partitions.is_empty()
+            });
+            for line in lines {
+                line.decision = Decision::named_in(&fault).map(|decision| decision.name().to_owned());
+                line.effective_reason = Some(fault.clone());
             }
         }
     }

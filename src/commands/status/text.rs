@@ -12,7 +12,10 @@ use crate::diagnosis::pauses::TopicOrSinkPause;
 use crate::diagnosis::{PartitionState, SuggestedCommand};
 use crate::output::counted;
 use crate::overview::snapshot::Severity;
-use crate::terminal::{Colour, Terminal, escaped};
+use crate::terminal::{Colour, Terminal, break_at_sentences, escaped};
+
+/// A longer line is broken between its sentences, even in a pipe.
+const LINE_MAX: usize = 400;
 
 const HEADINGS: [&str; 8] = ["SINK", "PARTITION", "STORED", "LAG", "STATE", "MOVED", "OWNER", "REASON"];
 
@@ -33,7 +36,7 @@ pub(super) fn render(report: &StatusReport, terminal: Terminal) -> String {
     notes.extend(further_causes(report));
     notes.extend(report.pauses.iter().map(|pause| wide_pause(pause, &report.lines)));
     if !report.without_process.is_empty() {
-        let (sinks, run) = (report.without_process.join(", "), command_hints::command("run"));
+        let (sinks, run) = (names::list(&report.without_process), command_hints::command("run"));
         notes.push(format!(
             "No process has joined the consumer group of {sinks}.\n  To start one, run: {run}"
         ));
@@ -43,7 +46,8 @@ pub(super) fn render(report: &StatusReport, terminal: Terminal) -> String {
     notes.extend(report.outboxes.iter().map(ToString::to_string));
 
     let notes = Vec::from_iter(notes.iter().flat_map(|note| note.lines()).map(escaped));
-    (table + &terminal.wrap(&notes.join("\n"))).trim_end().to_owned()
+    let text = table + &terminal.wrap(&notes.join("\n"));
+    Vec::from_iter(text.trim_end().lines().map(|line| break_at_sentences(line, LINE_MAX))).join("\n")
 }
 
 fn partition_row(line: &PartitionStatusLine, reason: &str, now: i64, terminal: Terminal) -> Vec<String> {
@@ -188,7 +192,7 @@ fn new_fields(line: &PartitionStatusLine) -> Vec<String> {
             RecentField::DAYS,
             escaped(table),
             outcome.label(),
-            fields.join(", ")
+            names::list(&fields)
         );
         with_sink(&line.sink, &line.topic, &note)
     });
@@ -306,6 +310,14 @@ mod tests {
         };
         assert_eq!(note(Some("t")), "s: topic t is paused, except for 1 partition.");
         assert_eq!(note(None), "s is paused, except for 2 partitions.");
+    }
+
+    #[test]
+    fn a_long_reason_is_broken_between_its_sentences_and_loses_nothing() {
+        let reason = "One of several causes is that the field has no column. ".repeat(20);
+        let text = rendered(vec![PartitionStatusLine { effective_reason: Some(reason), ..line(0, None) }]);
+        assert!(text.lines().all(|line| line.len() <= LINE_MAX), "{text}");
+        assert_eq!(text.matches("One of several causes is that the field has no column.").count(), 20);
     }
 
     #[test]

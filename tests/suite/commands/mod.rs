@@ -31,6 +31,7 @@ mod printed_grants;
 pub(crate) mod proposed_tables;
 mod rebuild;
 mod sections;
+mod short_messages;
 mod start;
 mod startup;
 mod subcommands;

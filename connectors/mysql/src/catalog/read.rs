@@ -91,6 +91,13 @@ impl RequiredOperations {
         }
     }
 
+    /// Returns the list for a GRANT. The first start needs SELECT in every mode, to look for existing rows.
+    fn privileges(self) -> String {
+        let privileges =
+            [(true, "SELECT"), (self.insert, "INSERT"), (self.update, "UPDATE"), (self.delete, "DELETE")];
+        Vec::from_iter(privileges.into_iter().filter(|(needed, _)| *needed).map(|(_, name)| name)).join(", ")
+    }
+
     /// Returns the operations that can fire the table's triggers.
     fn operations(self) -> Vec<SqlOperation> {
         let operations = [
@@ -136,7 +143,7 @@ pub(crate) async fn read(
         .into());
     };
     let Some(relation) = relation(tx, &schema, &name.table, session.folds).await? else {
-        return Err(missing(tx, &schema, name, section).await?.into());
+        return Err(missing(tx, &schema, name, section, needs, &session.account).await?.into());
     };
 
     let mut table = Table {
@@ -313,7 +320,16 @@ pub(crate) async fn free_table_name(tx: &mut Tx, name: &TableName) -> Result<Opt
     Ok(is_vacant.then(|| TableName { schema: Some(stored(&schema)), table: stored(&name.table) }))
 }
 
-async fn missing(tx: &mut Tx, schema: &str, name: &TableName, section: &str) -> Result<Failure, sqlx::Error> {
+/// Returns the failure for a table that the catalog does not show. It hides the tables on which the account has
+/// no privilege.
+async fn missing(
+    tx: &mut Tx,
+    schema: &str,
+    name: &TableName,
+    section: &str,
+    needs: RequiredOperations,
+    account: &str,
+) -> Result<Failure, sqlx::Error> {
     let rows = sqlx::query(SIMILAR).bind(schema).bind(&name.table).fetch_all(tx.sql()).await?;
     let similar = rows.iter().map(|row| text(row, "name")).collect::<Result<Vec<_>, _>>()?;
     let similar: Vec<String> = similar.into_iter().flatten().collect();
@@ -321,9 +337,23 @@ async fn missing(tx: &mut Tx, schema: &str, name: &TableName, section: &str) -> 
         [] => String::new(),
         names => format!("; there is {}: names are compared exactly", names.join(", ")),
     };
+
+    // The server says that a table is missing only to an account that could read it.
+    let table = format!("{}.{}", quote::identifier(schema), quote::identifier(&name.table));
+    let look = format!("SELECT 1 FROM {table}");
+    let (visible, grant) = match tx.sql().prepare(AssertSqlSafe(look.as_str()).into_sql_str()).await {
+        Err(error) if is_denied(&error) => {
+            let (privileges, account) = (needs.privileges(), grantee(account));
+            (
+                " is visible to this account",
+                format!(". If the table exists, run: GRANT {privileges} ON {table} TO {account};"),
+            )
+        }
+        _ => ("", String::new()),
+    };
     Ok(Failure::fatal(format!(
-        "no table {schema}.{}{hint}. Create it, or name another in {section} table = \"database.table\"; a \
-         new table does not get the records that the sink has already written",
+        "no table {schema}.{}{visible}{hint}. Create it, or name another in {section} table = \"database.table\"; \
+         a new table does not get the records that the sink has already written{grant}",
         name.table
     )))
 }

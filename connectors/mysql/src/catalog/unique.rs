@@ -4,6 +4,7 @@
 //! prefixes. ON DUPLICATE KEY UPDATE cannot name its index, so the statement must guard against any other
 //! unique index that can match a row with a different key, unless an operator has accepted it by name.
 
+use oncesink_engine::internal::names;
 use oncesink_sql::plan::{self, Mode};
 
 use super::{ColumnType, Table};
@@ -176,5 +177,5 @@ pub(crate) fn accepted_columns<'t>(table: &'t Table, accepted: &[String]) -> Vec
 
 fn indexes(table: &Table) -> String {
     let all: Vec<_> = table.unique.iter().map(UniqueIndex::display).collect();
-    if all.is_empty() { "it has none".to_owned() } else { format!("it has {}", all.join(", ")) }
+    if all.is_empty() { "it has none".to_owned() } else { format!("it has {}", names::list(&all)) }
 }

@@ -101,7 +101,7 @@ pub(crate) fn classify_error(reported: u16, state: &str, text: &str) -> Failure 
     let message = match condition(number, state) {
         Some(condition) => location.describe(condition),
         None if is_known(number) => text.to_owned(),
-        None => text.split(['\'', '"', '`']).next().unwrap_or_default().trim_end().to_owned(),
+        None => message::before_quotes(text).to_owned(),
     };
 
     let mut failure = Failure::new(class, format!("{message} (error {reported}){}", fix(number)))

@@ -34,6 +34,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use oncesink_engine::Reason;
+use oncesink_engine::internal::names;
 use oncesink_sql::internal::dialect::ColumnAttributes;
 use oncesink_sql::internal::replica::TableObject;
 use oncesink_sql::internal::sink::TableBehaviour;
@@ -404,7 +405,7 @@ impl plan::Table for Table {
         let existing = if indexes.is_empty() {
             "it has none".to_owned()
         } else {
-            format!("it has {}", indexes.join(", "))
+            format!("it has {}", names::list(&indexes))
         };
         let key: Vec<&str> = self.names(columns).collect();
         let advice = self.partitioning.unique_index_advice(&key, |columns| {

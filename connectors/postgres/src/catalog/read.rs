@@ -21,7 +21,7 @@ use super::triggers::{self, TRIGGERS, with_user_triggers};
 use super::types::TypeCatalog;
 use super::user_code::{REACHED_TABLES, RUNS_USER_CODE};
 use super::{Table, fingerprint, partitions_of};
-use crate::store::{Tx, exposure};
+use crate::store::{IDENTIFIER_MAX, Tx, exposure};
 use crate::value;
 
 /// Finds a relation by its name, together with our privileges on it. [`relation_query`] lists the parameters.
@@ -399,6 +399,14 @@ pub(crate) async fn free_table_name(tx: &mut Tx, name: &TableName) -> Result<Opt
 
 /// Returns the failure for a table that does not exist, with the names of similar ones.
 async fn missing_table_failure(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure, sqlx::Error> {
+    if name.table.len() > IDENTIFIER_MAX {
+        return Ok(Failure::fatal(format!(
+            "no table {}, because Postgres shortens a name to {IDENTIFIER_MAX} bytes. Write the table's actual \
+             name in {section} table = \"schema.table\"",
+            name.display()
+        )));
+    }
+
     let row = sqlx::query(SIMILAR).persistent(false).bind(&name.table).fetch_one(tx.sql()).await?;
     let similar: Option<String> = row.try_get(0)?;
     let search_path: String = row.try_get(1)?;

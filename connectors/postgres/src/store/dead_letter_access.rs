@@ -6,6 +6,7 @@
 
 use oncesink_engine::Failure;
 use oncesink_engine::entries::TargetCheck;
+use oncesink_engine::internal::names;
 use oncesink_engine::internal::store::events::TableAccess;
 use oncesink_sql::internal::bookkeeping::DEAD_LETTERS;
 use sqlx::PgConnection;
@@ -144,8 +145,8 @@ async fn readers_warning(
     let finding = format!(
         "row-level security protects {}, but these roles can read the same records among the dead letters through \
          pg_read_all_data: {}",
-        tables.join(", "),
-        readers.join(", ")
+        names::list(&tables),
+        names::list(&readers)
     );
     if letters.has_row_security {
         return Ok(Some(format!(

@@ -80,6 +80,7 @@ use uuid::Uuid;
 use self::control_transaction::ControlTransaction;
 use self::guard::Guard;
 use self::left_savepoints::LeftSavepoints;
+pub(crate) use self::names::IDENTIFIER_MAX;
 use self::names::OffsetsTableName;
 use self::session_settings::SessionSettings;
 use self::sharing::PostgresDriver;

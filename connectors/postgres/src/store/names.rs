@@ -6,7 +6,7 @@ use oncesink_engine::Failure;
 use oncesink_sql::internal::bookkeeping::group_hash;
 
 /// The maximum length of an identifier in bytes. The server truncates longer ones.
-const IDENTIFIER_MAX: usize = 63;
+pub(crate) const IDENTIFIER_MAX: usize = 63;
 
 /// The default name of the offsets table.
 pub(super) const DEFAULT_OFFSETS: &str = "kafka_offsets";

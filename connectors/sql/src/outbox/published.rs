@@ -6,6 +6,7 @@ use std::marker::PhantomData;
 
 use async_trait::async_trait;
 use oncesink_engine::internal::manual::OUTBOX;
+use oncesink_engine::internal::names;
 use oncesink_engine::internal::relay::RelayDeleteCounter;
 use oncesink_engine::internal::sink::Provenance;
 use oncesink_engine::relay::{Backlog, EventPage, LedgerEntry, LedgerRecord, Outbox, OutboxTableConfig};
@@ -320,7 +321,7 @@ impl<S: OutboxStore> Outbox<S> for SqlOutbox<S> {
         let lost = format!(
             "every row is published and deleted regardless of these columns, whose values are not \
              published: {}",
-            others.join(", ")
+            names::list(&others)
         );
         let deleted = format!(
             "another program has deleted {} rows from this table. If the application deletes its own events, the \

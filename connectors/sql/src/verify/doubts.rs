@@ -2,6 +2,7 @@
 //!
 //! `model::causes` and `writers` have the message that explains each cause.
 
+use oncesink_engine::internal::names;
 use std::collections::BTreeMap;
 use std::ops::{BitOr, BitOrAssign};
 
@@ -195,11 +196,5 @@ impl Causes {
 
 /// Joins the first few items, or returns `None` if there are none.
 pub(super) fn list(items: &[String]) -> Option<String> {
-    const LISTED_MAX: usize = 5;
-    let listed = items.get(..LISTED_MAX).unwrap_or(items).join(", ");
-    match items.len() {
-        0 => None,
-        1..=LISTED_MAX => Some(listed),
-        count => Some(format!("{listed} and {} more", count - LISTED_MAX)),
-    }
+    (!items.is_empty()).then(|| names::list(items))
 }

@@ -14,6 +14,7 @@ mod read;
 mod triggers;
 
 use oncesink_engine::Reason;
+use oncesink_engine::internal::names;
 use oncesink_sql::internal::dialect::ColumnAttributes;
 use oncesink_sql::internal::replica::TableObject;
 use oncesink_sql::internal::sink::TableBehaviour;
@@ -190,7 +191,7 @@ impl plan::Table for Table {
         let keys: Vec<_> =
             self.unique.iter().map(|index| format!("({})", index.columns.join(", "))).collect();
         let has =
-            if keys.is_empty() { "it has none".to_owned() } else { format!("it has {}", keys.join(", ")) };
+            if keys.is_empty() { "it has none".to_owned() } else { format!("it has {}", names::list(&keys)) };
         Err(format!(
             "key = ({}): table {table} has no unique index on exactly these columns that is not partial \
              ({has}). Choose another key, or run: CREATE UNIQUE INDEX {} ON {} ({})",

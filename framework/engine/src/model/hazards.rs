@@ -12,9 +12,7 @@ use std::sync::Arc;
 use crate::model::decision::Decision;
 use crate::model::error::{Class, Failure};
 use crate::model::sink::SinkFacts;
-
-/// The number of hazards that one message describes.
-const DESCRIBED_MAX: usize = 10;
+use crate::util::names;
 
 /// What a sink knows about the tables of one topic.
 #[derive(Clone, Debug, Default)]
@@ -150,9 +148,9 @@ impl SinkHazards {
         let by_problem = conflicts.into_iter().map(|conflict| (&*conflict.hazard.problem, conflict.hazard));
         let by_problem = BTreeMap::from_iter(by_problem);
 
-        let mut message = Vec::from_iter(by_problem.keys().copied().take(DESCRIBED_MAX)).join("; ");
-        if by_problem.len() > DESCRIBED_MAX {
-            message += &format!("; and {} more", by_problem.len() - DESCRIBED_MAX);
+        let mut message = Vec::from_iter(by_problem.keys().copied().take(names::SHOWN)).join("; ");
+        if by_problem.len() > names::SHOWN {
+            message += &format!("; and {} more", by_problem.len() - names::SHOWN);
         }
 
         let objects = Vec::from_iter(by_problem.values().filter_map(|hazard| hazard.object.as_ref()));
@@ -190,7 +188,7 @@ impl SinkHazards {
             return offer.to_owned();
         }
 
-        let triggers = Vec::from_iter(triggers.into_iter().map(String::as_str)).join(", ");
+        let triggers = names::list(triggers);
         format!("{offer} and these triggers, even if one of them masks data: {triggers}")
     }
 }

@@ -35,8 +35,6 @@ const NULL_MARKER: &str = "read a marker for a missing value as NULL, name it in
 const OTHER_MARKER: &str = "write NULL, send the one marker that the option null names, without quotes";
 const ZERO_DATES: &str = "write NULL for MySQL's zero dates, set non_finite = \"null\" in the table mapping";
 const DEAD_LETTERS: &str = "set such records aside as dead letters, use on_bad_record = \"dead-letter\"";
-/// Stands for [`DEAD_LETTERS`] in the message of a bad record, which is shown under every policy.
-const KEEP_TYPE: &str = "keep the type of the column, correct such records or do without them";
 
 /// Removes the advice on values from the message of a bad record, for a report that prints it separately.
 pub fn without_advice(message: &str) -> &str {
@@ -72,11 +70,19 @@ impl ColumnAdvice {
         let clause = |change: TypeChange| {
             format!("{}: {}", change.purpose, change.statement.unwrap_or_else(|instruction| instruction))
         };
-        let options = self.options.into_iter();
-        let options =
-            options.map(|option| if option == DEAD_LETTERS { KEEP_TYPE.to_owned() } else { option });
-        let clauses = self.widening.map(clause).into_iter().chain(options).chain(self.conversion.map(clause));
-        format!("{ADVICE_LABEL} To {}", Vec::from_iter(clauses).join("; or, to "))
+        // A sink that stops at a record names dead letters itself.
+        let options = self.options.into_iter().filter(|option| option != DEAD_LETTERS);
+        let mut clauses = Vec::from_iter(self.widening.map(clause).into_iter().chain(options));
+
+        match self.conversion.map(clause) {
+            Some(conversion) if clauses.is_empty() => {
+                format!("{ADVICE_LABEL} If such values are valid, {conversion}")
+            }
+            conversion => {
+                clauses.extend(conversion);
+                format!("{ADVICE_LABEL} To {}", clauses.join("; or, to "))
+            }
+        }
     }
 
     /// Returns the advice as a part of a SQL script.

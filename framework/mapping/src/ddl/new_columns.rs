@@ -2,6 +2,7 @@
 //! a default or keep through a rename.
 
 use oncesink_engine::Diagnostic;
+use oncesink_engine::internal::names;
 
 use crate::ddl::sql::NewColumn;
 use crate::map::source::ColumnSource;
@@ -30,7 +31,7 @@ pub(crate) fn warning<T: Table>(step: &RowStep<'_, '_, T>, added: &[NewColumn]) 
             [old] => format!(" If the source renamed {old}, which the events lack, run {}.", update(old)),
             several => format!(
                 " If the source renamed one of {}, which the events lack, run {}.",
-                several.join(", "),
+                names::list(several),
                 update("<old column>")
             ),
         };

@@ -50,6 +50,10 @@ fn explain_known_beginning(bytes: &[u8]) -> Option<RecordError> {
         [0, 0, 0, 0, 0, _, _, _, _, ..] => &format!(
             "it begins with a schema id of eight bytes, as Apicurio's serializers write it. {APICURIO_FIX}"
         ),
+        [b'O', b'b', b'j', 1, ..] => {
+            "it is an Avro container file, which is not supported. Let the producer send each Avro record \
+             without a container"
+        }
         [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => "it begins like UTF-16. Let the producer write UTF-8",
         [0, 0, 0, 0, _, _, _, _] => {
             "it looks like a number of Java's LongSerializer, which a mapping reads with columns.<column> = \
@@ -116,6 +120,7 @@ mod tests {
             (&b"\x03\x05sixteen bytes id.."[..], "AWS Glue"),
             (b"\0\0\0\0\0\0\0\0\x07a", "eight bytes"),
             (b"\x0a\x03Oda", "names no schema"),
+            (b"Obj\x01\x04\x14avro.codec", "Avro container file, which is not supported"),
             (b"\xff\xfe{\0", "UTF-16"),
         ] {
             assert!(explain_binary(bytes).unwrap().message.contains(expected), "{expected}");

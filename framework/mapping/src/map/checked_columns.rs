@@ -9,6 +9,7 @@ use crate::dialect::mode::Mode;
 use crate::dialect::operands::ParameterUse;
 use crate::dialect::types::{ColumnType, KEY_LENGTH};
 use crate::table::column::Table;
+use oncesink_engine::internal::names;
 
 impl<T: Table> Mapping<T> {
     /// Sets `exact_columns` and `keys_with_times`. The converters and the merge rules must be complete.
@@ -211,7 +212,7 @@ impl<T: Table> Mapping<T> {
         format!(
             "{advice}, but only if these columns may change too: {}. They store values with an offset in UTC, \
              and zone would store later ones as local times, without converting the existing rows",
-            shifted.join(", ")
+            names::list(&shifted)
         )
     }
 

@@ -12,6 +12,7 @@ use crate::table::object::{Computation, TableObject};
 use crate::value::session_zone::{DatabaseZone, SessionZone};
 use crate::value::wall_time::ParsedTimestamp;
 use crate::value::{self, ColumnReadOptions, Zone};
+use oncesink_engine::internal::names;
 
 const UTC_KEEPS_ROWS: &str =
     "With \"UTC\", rows get the same times as those that the sink has written so far";
@@ -277,7 +278,7 @@ impl<T: Table> Mapping<T> {
                 "the sink's sessions use UTC, but the database's time zone is {}. That can change the times \
                  that are computed for {}. {}",
                 zone.name,
-                affected.join(", "),
+                names::list(&affected),
                 zone.advice()
             )
         })

@@ -1,6 +1,9 @@
 //! Decides whether a mapping's records must reach the triggers of its table singly, and explains that to
 //! users.
 
+use std::collections::BTreeSet;
+
+use oncesink_engine::internal::names;
 use oncesink_engine::{Diagnostic, Severity};
 
 use super::mapping::Mapping;
@@ -180,8 +183,5 @@ impl<T: Table> Mapping<T> {
 }
 
 fn names<'t>(triggers: impl Iterator<Item = &'t Trigger>) -> String {
-    let mut names = Vec::from_iter(triggers.map(|trigger| trigger.name.as_str()));
-    names.sort_unstable();
-    names.dedup();
-    names.join(", ")
+    names::list(BTreeSet::from_iter(triggers.map(|trigger| &trigger.name)))
 }

@@ -3,6 +3,7 @@
 use oncesink_engine::Diagnostic;
 use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::manual::{COPYING_A_DATABASE, MYSQL_SOURCE};
+use oncesink_engine::internal::names;
 
 use crate::decode::debezium::{SourceDatabase, source_database};
 use crate::map::cascades::DECIDE_CASCADES;
@@ -56,7 +57,7 @@ pub(crate) fn lost_cascades<T: Table>(step: &RowStep<'_, '_, T>) -> Option<Diagn
     let text = format!(
         "table {table}: the copy misses the changes of cascading foreign keys ({}), because replica = true turns \
          them off and MySQL may not log them",
-        keys.join(", ")
+        names::list(&keys)
     );
     let warning = Diagnostic::warning("lost_cascades", Decision::LostCascade.label(text))
         .about(format!("cascades of {table}"));

@@ -12,6 +12,7 @@
 use std::collections::BTreeSet;
 
 use oncesink_engine::Diagnostic;
+use oncesink_engine::internal::names;
 use oncesink_engine::internal::tables::NEEDS_REPLICA_MODE;
 
 use crate::batch::encode::TopicMappings;
@@ -90,7 +91,7 @@ impl<T: Table> TopicMappings<T> {
             return None;
         }
 
-        let names = similar_tables.into_iter().collect::<Vec<_>>().join(", ");
+        let names = names::list(similar_tables);
         Some(format!(
             "the tables {names} look like partitions of this table. If they are in the source, this table gets \
              no changes after its snapshot. {PUBLISH_VIA_ROOT}"

@@ -2,6 +2,7 @@
 
 use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::manual::MYSQL_SOURCE;
+use oncesink_engine::internal::names;
 
 use crate::decode::debezium::{SourceDatabase, source_database};
 use crate::decode::document::Document;
@@ -33,7 +34,7 @@ impl<T: Table> RowStep<'_, '_, T> {
                  the ON DELETE action of their foreign keys ({}), and MySQL may not log its changes. \
                  {DECIDE_CASCADES}. See {MYSQL_SOURCE}",
                 mapping.table.display(),
-                Vec::from_iter(keys.map(|(key, _)| key)).join(", ")
+                names::list(keys.map(|(key, _)| key))
             );
             mapping.undecided(self.input.record, Decision::LostCascade, message, None)
         });

@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 
+use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record};
 
@@ -220,7 +221,6 @@ impl<'b> RowBuilder<'b> {
         step: &RowStep<'_, 'b, T>,
         mut found: Box<BadRecord>,
     ) -> Box<BadRecord> {
-        const MESSAGES_MAX: usize = 10;
         let mapping = step.mapping;
         let record = step.input.record;
         if !concerns_one_field(found.reason) {
@@ -236,7 +236,7 @@ impl<'b> RowBuilder<'b> {
 
         let mut messages = vec![std::mem::take(&mut found.message)];
         for other in self.unknown_fields_error(step).into_iter().chain(missing).chain(invalid) {
-            if messages.len() == MESSAGES_MAX {
+            if messages.len() == names::SHOWN {
                 messages.push("and more".to_owned());
                 break;
             }

@@ -163,6 +163,14 @@ pub(super) fn is_known(number: u16) -> bool {
     )
 }
 
+/// Returns the part of a message before anything that it quotes. The apostrophe of a word such as "Can't"
+/// opens no quote, but one after other letters can, as in `x'1f'`.
+pub(super) fn before_quotes(text: &str) -> &str {
+    let is_negation = |at: usize| text[..at].ends_with('n') && text[at..].starts_with("'t ");
+    let quote = text.match_indices(['\'', '"', '`']).map(|(at, _)| at).find(|at| !is_negation(*at));
+    text[..quote.unwrap_or(text.len())].trim_end()
+}
+
 /// Returns the fix for an error whose own message does not suggest one.
 pub(super) fn fix(number: u16) -> &'static str {
     match number {
@@ -179,6 +187,7 @@ pub(super) fn fix(number: u16) -> &'static str {
         ER_ACCOUNT_HAS_BEEN_LOCKED | ER_USER_ACCESS_DENIED_FOR_USER_ACCOUNT_BLOCKED_BY_PASSWORD_LOCK => {
             ". Unlock it: ALTER USER .. ACCOUNT UNLOCK"
         }
+        ER_MAX_PREPARED_STMT_COUNT_REACHED => ". Raise max_prepared_stmt_count of the server",
         ER_RECORD_FILE_FULL | ER_DISK_FULL => {
             ". Make room on the server's disk, or raise the limit on the table's size"
         }

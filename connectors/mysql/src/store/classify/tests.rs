@@ -161,12 +161,20 @@ fn error_location_is_parsed_without_the_value() {
         (1644, "45000", "secret"),
         (1064, "42000", "You have an error in your SQL syntax; near 'secret' at line 1"),
         (9999, "HY000", "A new fault of 'secret'"),
+        (9999, "HY000", "Can't read _utf8mb4'secret' and 'secret'"),
         (1525, "HY000", "Incorrect XML value: 'secret'"),
     ] {
         let failure = classify_error(number, state, text);
         assert!(!format!("{failure:?}").contains("secret"), "{failure:?}");
     }
     assert!(classify_error(1146, "42S02", "Table 'd.t' doesn't exist").message.contains("'d.t'"));
+}
+
+#[test]
+fn an_apostrophe_does_not_end_a_message() {
+    let text = "Can't create more than max_prepared_stmt_count statements (current value: 16382)";
+    let message = classify_error(1461, "42000", text).message;
+    assert!(message.starts_with(text) && message.contains("Raise max_prepared_stmt_count"), "{message}");
 }
 
 #[test]

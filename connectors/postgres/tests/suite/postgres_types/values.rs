@@ -155,7 +155,7 @@ async fn long_name_is_not_truncated_to_63_bytes() {
 
     fixture.schema.execute(&format!("CREATE TABLE \"{}\" (n integer)", "t".repeat(63))).await;
     let message = fixture.refusal("{}", &"t".repeat(64)).await;
-    assert!(message.contains("no table"), "{message}");
+    assert!(message.contains("no table") && message.contains("to 63 bytes"), "{message}");
 }
 
 #[tokio::test]

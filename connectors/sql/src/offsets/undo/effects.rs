@@ -4,6 +4,7 @@
 //! also looks the same as one that an application has filled.
 
 use oncesink_engine::Failure;
+use oncesink_engine::internal::names;
 use oncesink_mapping::internal::ProducedTableRows;
 
 use super::obstacles::rows;
@@ -63,7 +64,7 @@ impl<'t> TableEffects<'t> {
             warnings.push(format!(
                 "the rows of {table} have values that the sink will not write again, in these columns: {}. The \
                  new rows get NULL or the column's default",
-                lost.join(", ")
+                names::list(&lost)
             ));
         }
         if self.absent_rows > 0 {

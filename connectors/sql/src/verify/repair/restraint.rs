@@ -41,8 +41,8 @@ impl Restraint {
             ),
             Self::NoValue => (
                 "no_value",
-                "no record overwrites the values that differ. The expected ones are defaults, constants, \
-                 totals or initial values, or are older than a bad record",
+                "no record sets the values that differ, as with a total or a default, so a repair cannot \
+                 restore them",
             ),
             Self::IncompleteRow => {
                 ("incomplete_row", "the records in Kafka do not provide all values of these rows")

@@ -18,12 +18,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::model::record::TopicPartition;
+use crate::util::names;
 
 /// How long a read-back waits for records that are neither committed nor aborted. The open transaction of an
 /// unrelated producer has the same appearance, and it can last for many minutes.
 pub(crate) const OPEN_WAIT: Duration = Duration::from_secs(10);
-/// The number of partitions that a message lists.
-const LISTED_MAX: usize = 6;
 
 /// For each partition of a transaction, the offset after the last record that the transaction wrote there.
 pub(crate) type TransactionReceipt = BTreeMap<TopicPartition, i64>;
@@ -64,10 +63,5 @@ impl ReceiptCheckResult {
 
 /// Lists the last records of a receipt for a message, as `topic/partition@offset`.
 pub(crate) fn last_records(receipt: &TransactionReceipt) -> String {
-    let listed = receipt.iter().take(LISTED_MAX).map(|(place, end)| format!("{place}@{}", end - 1));
-    let listed = Vec::from_iter(listed).join(", ");
-    match receipt.len().saturating_sub(LISTED_MAX) {
-        0 => listed,
-        more => format!("{listed} and {more} more"),
-    }
+    names::list(receipt.iter().map(|(place, end)| format!("{place}@{}", end - 1)))
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use super::is_same_cluster;
+use super::stored_sink_name::StoredSinkName;
 use crate::model::record::TopicPartition;
 use crate::model::store::events::EventKind;
 
@@ -154,6 +155,13 @@ impl fmt::Display for Refusal {
                  repeat records), run: {reset}"
             );
         }
+
+        let sinks =
+            StoredSinkName::parse(stored).zip(StoredSinkName::parse(here)).filter(|_| *what == Self::SINK);
+        if let Some(changes) = sinks.and_then(|(stored, here)| stored.changes_in(here)) {
+            return write!(f, "{what} differs: compared with the stored offset, the configuration {changes}");
+        }
+
         write!(
             f,
             "{what} differs: the stored offset belongs to {stored:?}, but the current one is {here:?}"

@@ -25,8 +25,8 @@ pub const ASSIGNED_TO: &str = "the consumer group assigned it to ";
 pub const UNDO_OR_OWN_GROUP: &str = "If the change is a mistake, undo it. Another sink or table needs its own \
                                      consumer group, which writes the records anew";
 /// The condition and the cost of `reset --to stored`, as the start of a sentence. It is not stored.
-pub const IF_RENAMED: &str =
-    "If the sink or its table was renamed (any other table would miss or repeat records)";
+pub const IF_RENAMED: &str = "If the sink or its table was renamed, or a table was added for future records (any other table would \
+     miss or repeat records)";
 /// The purpose and the cost of `reset --to earliest` for an expired offset, which cannot repeat a record.
 /// It is not stored.
 pub const SKIP_EXPIRED: &str = "To continue at the oldest record, which gives up the deleted ones";

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::model::tables::target_tables;
+use crate::util::names;
 
 const SEPARATOR: &str = ": ";
 
@@ -38,6 +39,24 @@ impl<'s> StoredSinkName<'s> {
         target_tables(self.target)
     }
 
+    /// Says how a later value differs from this one, as in `adds public.refunds`. Returns `None` if both have
+    /// only one table, or differ only in the order of their tables.
+    pub fn changes_in(self, later: Self) -> Option<String> {
+        let only_in = |one: Self, other: Self| {
+            let mut tables = one.tables().filter(|table| !other.has_table(table)).peekable();
+            tables.peek().is_some().then(|| names::list(tables))
+        };
+        let changes = [
+            (self.name != later.name).then(|| format!("renames sink {} to {}", self.name, later.name)),
+            only_in(later, self).map(|tables| format!("adds {tables}")),
+            only_in(self, later).map(|tables| format!("lacks {tables}")),
+        ];
+
+        let changes = Vec::from_iter(changes.into_iter().flatten());
+        let has_list = [self, later].iter().any(|one| one.tables().nth(1).is_some());
+        (has_list && !changes.is_empty()).then(|| changes.join(", and "))
+    }
+
     /// Returns whether the target lists a table, whose name may itself contain a comma.
     pub fn has_table(self, table: &str) -> bool {
         format!(", {}, ", self.target).contains(&format!(", {table}, "))
@@ -63,6 +82,15 @@ mod tests {
         assert!(stored.has_table("public.orders") && !stored.has_table("orders"));
         assert_eq!(stored.to_string(), text);
         assert_eq!(StoredSinkName::parse("shop"), None);
+    }
+
+    #[test]
+    fn only_the_difference_between_two_lists_of_tables_is_named() {
+        let changes = |old, new| StoredSinkName::parse(old)?.changes_in(StoredSinkName::parse(new)?);
+        assert_eq!(changes("s: a, c", "s: a, b, c").unwrap(), "adds b");
+        assert_eq!(changes("s: a, b", "t: a, c").unwrap(), "renames sink s to t, and adds c, and lacks b");
+        assert_eq!(changes("s: a, b, c, d, e, f, g", "s: a").unwrap(), "lacks b, c, d, e, f and 1 more");
+        assert_eq!(changes("s: a", "s: b"), None);
     }
 
     #[test]

@@ -28,13 +28,12 @@ use crate::model::store::Store;
 use crate::runtime::supervisor::preflight::StartupCheckReport;
 use crate::runtime::supervisor::start_decision::TopicStarts;
 use crate::runtime::supervisor::watch::BackgroundTaskResult;
+use crate::util::names;
 
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 /// The timeout of one check. A check that hangs is abandoned, and the next one tries again.
 const LOOK_MAX: Duration = Duration::from_secs(20);
-/// The maximum number of partitions that a message names.
-const NAMED_MAX: usize = 8;
 /// The prefix of the client ids that Kafka Connect gives its sink tasks.
 const CONNECT: &str = "connector-consumer-";
 
@@ -198,11 +197,7 @@ impl WatchedGroup {
 /// Joins the first few items and counts the rest. Returns `None` if there are no items.
 pub(super) fn listed(all: impl Iterator<Item = String>) -> Option<String> {
     let all: Vec<String> = all.collect();
-    let named = all.chunks(NAMED_MAX).next()?.join(", ");
-    Some(match all.len().saturating_sub(NAMED_MAX) {
-        0 => named,
-        more => format!("{named} and {more} more"),
-    })
+    (!all.is_empty()).then(|| names::list(all))
 }
 
 /// Lists the committed offsets that conflict with the stored ones, according to `is_odd`.

@@ -18,6 +18,7 @@ use crate::runtime::supervisor::sinks::SinkOutcome;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope, StallTable};
 use crate::runtime::writer::RetryWaits;
 use crate::runtime::writer::{FirstRecordTime, SharedBufferedRecords};
+use crate::util::names;
 
 /// A loop that has not iterated for this long is considered hung.
 const HANGS_AFTER: Duration = Duration::from_secs(30);
@@ -329,8 +330,7 @@ impl LiveSink {
                 return self.ended.store(true, Ordering::Relaxed);
             }
             SinkOutcome::Short(places) => {
-                let places: Vec<String> = places.iter().map(ToString::to_string).collect();
-                format!("ended before reaching the end of {}", places.join(", "))
+                format!("ended before reaching the end of {}", names::list(places))
             }
             SinkOutcome::Refused(failure) | SinkOutcome::Fatal(failure) => format!("ended: {failure}"),
         };

@@ -23,6 +23,7 @@ use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::restarts::{ActiveSink, run_with_restarts};
 use crate::runtime::supervisor::run::supervise;
 use crate::runtime::writer::ConfigSource;
+use crate::util::names;
 
 type SinkFuture = Pin<Box<dyn Future<Output = SinkOutcome> + Send>>;
 /// Starts a sink with its settings, its share of the memory and its shutdown signal.
@@ -55,7 +56,7 @@ impl SinkOutcome {
         match self {
             Self::Stopped | Self::Reached => Ok(()),
             Self::Short(places) => {
-                let places = Vec::from_iter(places.iter().map(ToString::to_string)).join(", ");
+                let places = names::list(places);
                 Err(Failure::fatal(format!("these partitions stopped before their end: {places}")))
             }
             Self::DrainPassed => {

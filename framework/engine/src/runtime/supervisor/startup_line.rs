@@ -1,8 +1,11 @@
 //! Describes a sink's guarantee: in full for `check`, and briefly for the start of `run`.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use crate::model::settings::OnBadRecord;
+use crate::model::tables::target_tables;
+use crate::util::names;
 
 const RECREATED: &str = "a topic that is deleted and created again, since these brokers send no topic ids";
 
@@ -90,15 +93,7 @@ impl fmt::Display for DeliveryGuarantee<'_> {
 }
 
 fn tables(targets: &[&str]) -> String {
-    let mut tables = targets.to_vec();
-    tables.sort_unstable();
-    tables.dedup();
-    match tables.as_slice() {
-        [first, second, third, rest @ ..] if !rest.is_empty() => {
-            format!("{first}, {second}, {third} and {} more", rest.len())
-        }
-        few => few.join(", "),
-    }
+    names::list(BTreeSet::from_iter(targets.iter().flat_map(|target| target_tables(target))))
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use crate::config::SinkConfig;
 use crate::model::custom_sink::stray_commit;
 use crate::model::decision::Decision;
 use crate::model::record::TopicPartition;
+use crate::model::tables::target_tables;
 use crate::runtime::supervisor::catch_up::CatchUpTracker;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::preflight::StartupCheckReport;
@@ -17,6 +18,7 @@ use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::state::{HaltCategory, PartitionHalt, PartitionMachine};
 use crate::runtime::supervisor::watchers::open_transactions::OpenTransactionTracker;
 use crate::util::command_hints;
+use crate::util::names;
 use crate::util::plural::counted;
 
 /// After this long without an assignment, the log says that the sink is waiting for its group.
@@ -64,7 +66,7 @@ impl StatusLogger {
             name: Arc::clone(&settings.name),
             group: Arc::clone(&settings.group),
             writers: settings.writers,
-            targets: targets.join(", "),
+            targets: names::list(targets.iter().flat_map(|target| target_tables(target))),
             started: Instant::now(),
             joined: false,
             waited: false,
@@ -362,11 +364,10 @@ impl StatusLogger {
     pub(crate) fn reached(&mut self, ended: &SinkOutcome) {
         match ended {
             SinkOutcome::Short(places) => {
-                let places: Vec<String> = places.iter().map(ToString::to_string).collect();
                 tracing::error!(
                     "{}: the end is not reached, because these partitions are blocked, stopped or paused: {}",
                     self.name,
-                    places.join(", ")
+                    names::list(places)
                 );
             }
             // A fatal error is logged when the sink ends.

@@ -5,6 +5,7 @@ use super::strings::StringContent;
 use super::{ProposalBuilder, ProposedColumn};
 use crate::dialect::epoch_columns::EpochColumn;
 use crate::dialect::types::ColumnType;
+use oncesink_engine::internal::names;
 
 const CHANGING_A_TYPE: &str = "to change the type of a column, edit the CREATE TABLE statement. If the table exists \
     and is still empty, drop the column and add it again";
@@ -19,7 +20,7 @@ impl<T> ProposalBuilder<'_, '_, T> {
             self.notes.push(format!(
                 "these columns are text, because their fields were null in every sampled record: {}. If you \
                  expect numbers, times or objects, change their types",
-                unknown.join(", ")
+                names::list(&unknown)
             ));
         }
 
@@ -79,12 +80,12 @@ impl<T> ProposalBuilder<'_, '_, T> {
     fn add_number_note(&mut self) {
         let columns =
             self.columns.iter().filter(|column| column.string_content == Some(StringContent::Numbers));
-        let names = Vec::from_iter(columns.map(|column| toml_key(&column.name)));
-        if !names.is_empty() {
+        let quoted = Vec::from_iter(columns.map(|column| toml_key(&column.name)));
+        if !quoted.is_empty() {
             self.notes.push(format!(
                 "these columns are text, because their numbers are in quotes: {}. To sort one as numbers, \
                  give it the type {} before the first run. The mapping needs no change",
-                names.join(", "),
+                names::list(&quoted),
                 ColumnType::WideDecimal.name(self.table_factory.dialect)
             ));
         }

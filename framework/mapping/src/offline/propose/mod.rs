@@ -17,6 +17,7 @@ mod types;
 
 use oncesink_engine::Record;
 use oncesink_engine::internal::manual::OTHER_CHANGE_EVENTS;
+use oncesink_engine::internal::names::list;
 
 use self::names::NameAllocator;
 use self::names::toml_key;
@@ -465,7 +466,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             self.notes.push(format!(
                 "the table has no column for these fields, so their records would stop the sink: {}. Map them \
                  to its columns, or add columns for them",
-                unmatched.join(", ")
+                list(&unmatched)
             ));
         }
     }

@@ -4,6 +4,7 @@
 //! record of which records belonged together.
 
 use crate::clients::kafka::receipt::TransactionReceipt;
+use crate::util::names;
 
 /// Logs when it is dropped, because a caller may stop waiting for the answer.
 pub(super) struct UnconfirmedCommit(TransactionReceipt);
@@ -25,7 +26,7 @@ impl Drop for UnconfirmedCommit {
             tracing::warn!(
                 "Kafka has not confirmed the transaction that ends with {}. Its outcome is looked up before \
                  anything is sent again",
-                last.join(", ")
+                names::list(&last)
             );
         }
     }

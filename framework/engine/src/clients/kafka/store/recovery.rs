@@ -17,6 +17,7 @@ use super::{Kafka, StoreState, failures};
 use crate::clients::kafka::monitor::locked;
 use crate::clients::kafka::receipt::{OPEN_WAIT, RecordCommitState, TransactionReceipt, last_records};
 use crate::util::back_off::back_off;
+use crate::util::names;
 use crate::{Failure, TopicPartition};
 
 /// The pause after the first failed attempt, and the longest pause.
@@ -146,7 +147,7 @@ impl TransactionProgress {
             "{}: Kafka committed only part of the transaction that copies {} and ends with {}. These partitions are \
              claimed again to repair it",
             store.sink,
-            Vec::from_iter(ranges).join(", "),
+            names::list(ranges),
             last_records(&self.receipt)
         );
         locked(&store.repairs).add(self.change.new.clone());

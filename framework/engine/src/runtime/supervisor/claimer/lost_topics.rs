@@ -3,6 +3,7 @@
 use super::*;
 use crate::runtime::supervisor::start_decision::{Decision, History, TopicStart};
 use crate::runtime::supervisor::startup_retry::StartupRetry;
+use crate::util::names;
 
 impl<S: Store> Claimer<S> {
     /// Returns those of the topics without offsets that are held back, or that only a new start may register.
@@ -68,7 +69,7 @@ impl<S: Store> Claimer<S> {
             }
             (_, Decision::StartOver(_)) => format!(
                 "its stored offset is lost, and the sink cannot start over because of these topics: {}",
-                Vec::from_iter(obstacles.keys().map(|topic| &**topic)).join(", ")
+                names::list(obstacles.keys())
             ),
             (History::Lost, Decision::RefuseLost | Decision::AwaitPosition) => {
                 "its offset row is missing, and so is the record of its topic, although the topic was \

@@ -49,6 +49,7 @@ use crate::runtime::supervisor::watchers::foreign_key_wait::ForeignKeyWaitTracke
 use crate::runtime::supervisor::watchers::outside_changes::ExternalChangeDetector;
 use crate::runtime::supervisor::{handover, lag_ages};
 use crate::runtime::writer::{self, NewFieldRecorder, WriterHandle, WriterMessage, WriterSettings};
+use crate::util::names;
 
 /// A supervisor whose threads have started, with what its event loop needs.
 pub(super) struct Session {
@@ -245,7 +246,7 @@ impl SessionInputs<'_> {
                 "{}: no topic matches {} yet; a matching topic that is created later will be read from its \
                  beginning",
                 settings.name,
-                settings.topics.join(", ")
+                names::list(&settings.topics)
             );
         }
         status_logger

@@ -19,6 +19,7 @@ use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::state::{AssignedPartition, PartitionMachine, PartitionState};
 use crate::runtime::supervisor::watch::BackgroundTaskResult;
 use crate::runtime::writer::GiveUpReason;
+use crate::util::names;
 
 /// How long a run keeps trying once only failures that need an operator are left. It is enough for a table
 /// to be swapped, and for the reasons to be stored for `status`.
@@ -206,7 +207,7 @@ impl<S: Store> UntilEnd<S> {
         let plural = if unread.len() == 1 { "topic" } else { "topics" };
         SinkOutcome::Fatal(Failure::fatal(format!(
             "the end of all available topics was reached, but {plural} {} cannot be read",
-            unread.join(", ")
+            names::list(&unread)
         )))
     }
 

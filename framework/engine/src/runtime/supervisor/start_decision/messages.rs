@@ -11,6 +11,7 @@ use crate::runtime::supervisor::handover::listed;
 use crate::runtime::supervisor::state::PartitionHalt;
 use crate::util::command_hints::{command, position_advice};
 use crate::util::manual::RECOVERING_OFFSETS;
+use crate::util::names;
 
 impl StartGuard {
     /// Returns the refusal of a start because of the `held` topics. It names those that share the first one's
@@ -67,7 +68,7 @@ impl StartGuard {
 
     /// Says why these topics are held back. They have the same decision.
     fn explain(&self, held: &TopicStarts) -> String {
-        let topics = Vec::from_iter(held.keys().map(|topic| &**topic)).join(", ");
+        let topics = names::list(held.keys());
         let reason = format!("group {:?} has no stored offsets for {topics}", self.group);
         let at = |(place, offset): (&TopicPartition, &i64)| format!("{place} at {offset}");
 
@@ -115,7 +116,7 @@ impl StartGuard {
             ". The sink has run before, because Kafka has its mirrored offsets: {}. After a loss, they can \
              be too low. After a restore, they are too high. If the restored tables do not reflect the \
              topic yet, the position is {beginning}. Otherwise, the stored offsets are lost or hidden",
-            mirrored.join(", ")
+            names::list(mirrored)
         )
     }
 
