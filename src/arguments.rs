@@ -98,10 +98,12 @@ pub(crate) enum CliCommand {
     #[command(after_help = examples(&["preview --limit 20", "preview orders/3@18271", "preview --ddl"]))]
     Preview(PreviewArgs),
 
-    /// Test a table mapping against expected rows, without Kafka or a database
+    /// Validate the configuration or test a table mapping, without Kafka or a database
     ///
-    /// The exit code is 1 if a record does not produce the expected rows.
+    /// Without records, it validates all sinks and relays, and needs no secret and no SQL file. The exit code is 2
+    /// if the configuration has a mistake, and 1 if a record does not produce the expected rows.
     #[command(after_help = examples(&[
+        "test",
         "test --records records.jsonl --print > rows.jsonl",
         "test --records records.jsonl --rows rows.jsonl",
     ]))]

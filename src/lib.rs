@@ -71,8 +71,18 @@ impl Command {
                 .with_relay::<oncesink::mysql::Mysql>(),
             RegistryEntry::sql::<oncesink_sqlite::internal::Sqlite>(|| oncesink_sqlite::internal::DRY),
             RegistryEntry::new::<EntryStore<oncesink_redis::Redis>, oncesink_redis::RedisSink>()
+                .with_validator(|sink, topics| {
+                    let names = Vec::from_iter(topics.names().iter().map(ToString::to_string));
+                    let opened = oncesink_redis::RedisSink::new(&sink.sink_config()?, &names);
+                    opened.map(drop).map_err(|failure| exit::CliError::configuration(failure.message))
+                })
                 .without_columns(),
-            RegistryEntry::new::<oncesink::kafka::Kafka, oncesink::kafka::TopicSink>(),
+            RegistryEntry::new::<oncesink::kafka::Kafka, oncesink::kafka::TopicSink>().with_validator(
+                |sink, topics| {
+                    oncesink::kafka::TopicSink::validate(sink.sink_config()?, &sink.name, topics)
+                        .map_err(|failure| exit::CliError::configuration(failure.message))
+                },
+            ),
         ] {
             registry.add(entry);
         }

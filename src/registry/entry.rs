@@ -15,6 +15,7 @@ use oncesink::{ConfigSource, OperableStore, Sink};
 use super::connector::{AnyConnector, TypedConnector};
 use super::relay::{self, RelaySupport};
 use super::tables::{self, TableReader};
+use super::validate::Validator;
 use crate::commands::init::create::{SqlTableCreator, TableCreator};
 use crate::commands::reset::rows::{RowDeleter, TableRowDeleter};
 use crate::commands::verify::{self, Verifier};
@@ -35,6 +36,8 @@ pub(crate) struct RegistryEntry {
     pub(crate) verifier: Option<Verifier>,
     pub(super) row_deleter: Option<Box<dyn RowDeleter>>,
     pub(super) relay: Option<RelaySupport>,
+    /// Finds the mistakes that opening the sink would find without a server, unless `offline` does.
+    pub(super) validator: Option<Validator>,
     /// Whether messages may say that fields are written to columns.
     pub(crate) has_columns: bool,
 }
@@ -51,6 +54,7 @@ impl RegistryEntry {
             verifier: None,
             row_deleter: None,
             relay: None,
+            validator: None,
             has_columns: true,
         }
     }
@@ -91,6 +95,10 @@ impl RegistryEntry {
         Self { relay: Some(RelaySupport { connector, make: relay::make::<S> }), ..self }
     }
 
+    pub(crate) fn with_validator(self, validator: Validator) -> Self {
+        Self { validator: Some(validator), ..self }
+    }
+
     pub(crate) fn without_columns(self) -> Self {
         Self { has_columns: false, ..self }
     }
@@ -102,6 +110,7 @@ impl RegistryEntry {
         self.verifier = bundled.verifier.filter(|_| is_same_sink);
         self.field_reader = bundled.field_reader.filter(|_| is_same_sink);
         self.table_reader = bundled.table_reader.filter(|_| is_same_sink);
+        self.validator = bundled.validator.filter(|_| is_same_sink);
         self.offline = bundled.offline;
         self.table_creator = bundled.table_creator;
         self.has_columns = bundled.has_columns;

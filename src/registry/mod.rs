@@ -9,6 +9,7 @@ mod store;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod validate;
 
 use oncesink::config::{Config, SinkKind, SinkSection};
 

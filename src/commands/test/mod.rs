@@ -1,4 +1,5 @@
-//! `test`: maps the records in one file, and compares the result with the expected rows in another.
+//! `test`: maps the records in one file, and compares the result with the expected rows in another. Without
+//! records, it validates the configuration.
 //!
 //! Invariant: every record needs an expected result, and the output lists what cannot be checked without a
 //! database. This command must not contact any server or need a secret.
@@ -6,6 +7,7 @@
 mod records;
 mod rows;
 mod secrets;
+mod validate;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -26,36 +28,37 @@ use crate::{logging, partition_selector};
 const UNKNOWN: &str = "defaults, constraints, triggers, grants, and existing rows";
 
 #[derive(Debug, clap::Args)]
+#[command(group = clap::ArgGroup::new("results").args(["rows", "print"]).requires("records"))]
 pub(crate) struct TestArgs {
-    /// The sink to test. Required if there are several sinks
+    /// The sink to test. With --records, it is required if there are several sinks
     #[arg(value_name = "SINK")]
     sink: Option<String>,
 
     /// A file of record values, with one JSON value per line
-    #[arg(long, value_name = "FILE")]
-    records: PathBuf,
+    #[arg(long, value_name = "FILE", requires = "results")]
+    records: Option<PathBuf>,
 
     /// Read each line as a JSON object that describes a whole record. The object can have the members
     /// `value`, `key`, `headers`, `topic`, `partition`, `offset` and `timestamp`. For binary data, use
     /// `value_hex` and `key_hex`
-    #[arg(long)]
+    #[arg(long, requires = "records")]
     whole: bool,
 
     /// A file of expected results, with one line per record
-    #[arg(long, value_name = "FILE", required_unless_present = "print")]
+    #[arg(long, value_name = "FILE")]
     rows: Option<PathBuf>,
 
     /// Print the results instead of comparing them, in the format that --rows reads
-    #[arg(long, conflicts_with = "rows")]
+    #[arg(long)]
     print: bool,
 
     /// A file with a CREATE TABLE statement for each table. The default is the configuration file's name with
     /// the extension .sql
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", requires = "records")]
     tables: Option<PathBuf>,
 
     /// The topic of the records. Required unless the sink reads exactly one named topic
-    #[arg(long)]
+    #[arg(long, requires = "records")]
     topic: Option<String>,
 }
 
@@ -78,6 +81,9 @@ pub(crate) fn run(
 ) -> Result<Exit, CliError> {
     let files = ConfigFiles::read(path)?.map_texts(|text| secrets::with_placeholders(text, known));
     let config = Config::parse_files(&files, environment, known, false)?;
+    let Some(records) = &test.records else {
+        return validate::run(&config, test.sink.as_deref(), registry, output);
+    };
 
     // A wrong sink name is a usage error, because exit code 1 means that rows differ.
     let sink = partition_selector::sink(test.sink.as_deref(), &config)
@@ -91,7 +97,7 @@ pub(crate) fn run(
     let tables = offline::tables(&json_file::text(&sql, "--tables")?, &sql.display().to_string(), dialect)
         .map_err(CliError::configuration)?;
 
-    let entries = json_file::read(&test.records, "--records")?;
+    let entries = json_file::read(records, "--records")?;
     let results = map_records(registry, sink, &tables, &records::parse(&entries, test, sink)?)?;
     match &test.rows {
         Some(rows) => compare(&entries, &results, rows, output),

@@ -38,4 +38,5 @@ mod subcommands;
 mod terminal;
 mod test;
 mod time_advice;
+mod validation;
 pub(crate) mod verify;

@@ -34,13 +34,18 @@ async fn every_documented_configuration_is_valid() {
                 "[sinks.shop]\ntopics = ['t']\ntarget = { kind = 'sqlite', url = 'sqlite:shop.db' }\n"
             };
             let file = block.replace("/run/secrets", &here).replace("/etc/oncesink", &here);
-            let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink"))
-                .file("oncesink.toml", &format!("{kafka}{sink}{file}"))
-                .file("order.avsc", first_block("json"))
-                .file("order.proto", first_block("protobuf"))
-                .args(["config", "--resolved"]);
-            let (code, lines) = launch.run(TIMEOUT).await;
-            assert_eq!(code, 0, "{}: {block}: {lines:?}", page.name);
+
+            // Only a whole sink has the topics and the database that its mappings are meant for.
+            let commands = [&["config", "--resolved"][..], &["test"]];
+            for command in &commands[..if sink.is_empty() { 2 } else { 1 }] {
+                let launch = Launch::new(env!("CARGO_BIN_EXE_oncesink"))
+                    .file("oncesink.toml", &format!("{kafka}{sink}{file}"))
+                    .file("order.avsc", first_block("json"))
+                    .file("order.proto", first_block("protobuf"))
+                    .args(command.iter().copied());
+                let (code, lines) = launch.run(TIMEOUT).await;
+                assert_eq!(code, 0, "{}: {block}: {lines:?}", page.name);
+            }
             read += 1;
         }
     }

@@ -50,9 +50,15 @@ impl Pattern {
     /// pattern has no such group, or does not match the topic.
     #[doc(hidden)]
     pub fn group<'t>(&self, topic: &'t str, group: &str) -> Option<&'t str> {
-        let named = || self.regex.capture_names().position(|name| name == Some(group));
-        let index = group.parse().ok().or_else(named).filter(|index| *index < self.regex.captures_len())?;
+        let index = self.group_index(group)?;
         Some(self.regex.captures(topic)?.get(index).map_or("", |found| found.as_str()))
+    }
+
+    /// Returns the number of a capture group, or `None` if the pattern has no such group.
+    #[doc(hidden)]
+    pub fn group_index(&self, group: &str) -> Option<usize> {
+        let named = || self.regex.capture_names().position(|name| name == Some(group));
+        group.parse().ok().or_else(named).filter(|index| *index < self.regex.captures_len())
     }
 }
 

@@ -20,7 +20,7 @@ pub(crate) mod template;
 mod tests;
 mod when;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use oncesink_engine::internal::config::ConfigWithTopics;
@@ -39,7 +39,7 @@ pub(crate) use section::{
 pub(crate) use when::{CsvFields, FilterInput, RecordFilter};
 
 use crate::config::naming::FieldNaming;
-use crate::config::template::TableName;
+use crate::config::template::{ANY_TOPIC, TableName};
 use crate::value::session_zone::SessionZone;
 
 /// The error for a connector that cannot place expressions in its statements.
@@ -134,6 +134,27 @@ impl ConfiguredTableMappings {
             .chain([&self.table])
             .flat_map(|sections| &sections.0)
             .any(TableMappingSection::manages)
+    }
+
+    /// Returns the table mappings of all topics that the configuration names, and of any topic that matches one
+    /// of its patterns. Each comes after its topic and its name.
+    pub(crate) fn all_sections(&self) -> Vec<(&str, String, TableMappingSection)> {
+        let named = self.topics.names().iter().map(|name| &**name);
+        let mut all = Vec::new();
+        for topic in BTreeSet::from_iter(named.chain(self.tables.keys().map(String::as_str))) {
+            all.extend(self.sections(topic).into_iter().map(|(name, section)| (topic, name, section)));
+        }
+
+        for pattern in self.topics.patterns() {
+            for (name, section) in self.sections(ANY_TOPIC) {
+                all.push((
+                    ANY_TOPIC,
+                    name,
+                    TableMappingSection { pattern: Some(pattern.clone()), ..section },
+                ));
+            }
+        }
+        all
     }
 
     fn with_pattern(&self, section: &TableMappingSection, topic: &str) -> TableMappingSection {

@@ -284,7 +284,7 @@ impl TableMappingSection {
     }
 
     /// Returns each column name that the options mention.
-    pub(super) fn named_columns(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn named_columns(&self) -> impl Iterator<Item = &str> {
         let named = self.columns.keys().chain(&self.key).chain(self.column_for_unknown_fields());
         let soft = self.soft.iter().map(|column| column.value.as_str());
         // `newer` names a column, or the field path that fills it.

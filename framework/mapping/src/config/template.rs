@@ -7,6 +7,9 @@ use oncesink_engine::Pattern;
 
 use super::naming::snake_case;
 
+/// Stands for the unknown topics that match a pattern. It has every part and every capture group.
+pub(crate) const ANY_TOPIC: &str = "<topic>";
+
 /// The name of a table, with an optional schema.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TableName {
@@ -127,7 +130,11 @@ impl<'t> PlaceholderValues<'t> {
                  at startup; write a table mapping for each table, and select its records with when"
             ));
         }
-        if let Some(group) = pattern.and_then(|pattern| pattern.group(original, word)) {
+        let group = |pattern: &Pattern| match original {
+            ANY_TOPIC => pattern.group_index(word).map(|_| ANY_TOPIC),
+            _ => pattern.group(original, word),
+        };
+        if let Some(group) = pattern.and_then(group) {
             return Ok(group);
         }
 
@@ -144,6 +151,7 @@ impl<'t> PlaceholderValues<'t> {
         };
 
         let part = match usize::try_from(index) {
+            _ if original == ANY_TOPIC => Some(ANY_TOPIC),
             Ok(nth) => topic.split('.').nth(nth),
             Err(_) => topic.rsplit('.').nth(index.unsigned_abs() - 1),
         };

@@ -469,7 +469,7 @@ pub(crate) fn refuse_options(options: &[(&str, bool)]) -> Result<(), String> {
 }
 
 /// Returns the capabilities that the options require of the database.
-fn required_capabilities(section: &TableMappingSection) -> Vec<OptionalFeature> {
+pub(crate) fn required_capabilities(section: &TableMappingSection) -> Vec<OptionalFeature> {
     [
         (section.has_deleting_records(), OptionalFeature::Tombstone),
         (!section.accept_unique_indexes.is_empty(), OptionalFeature::AcceptUniqueIndexes),

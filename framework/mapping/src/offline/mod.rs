@@ -7,6 +7,7 @@
 mod decoded;
 mod effects;
 mod propose;
+mod validate;
 
 use std::sync::Arc;
 
@@ -16,6 +17,7 @@ use oncesink_engine::{Account, Batch, Record, SinkError};
 pub use self::decoded::DecodedRecord;
 pub use self::effects::RowEffect;
 pub use self::propose::{ProposalRequest, TableProposal, toml_string};
+pub use self::validate::MappingValidation;
 use crate::batch::encode::{EncodedBatch, TopicMappings};
 use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
@@ -37,6 +39,9 @@ use crate::table::column::Table;
 pub trait OfflineConnector {
     /// Returns the dialect of the database that the connector writes to.
     fn dialect(&self) -> &'static SqlDialect;
+
+    /// Finds the mistakes in a sink's table mappings that no table could make right.
+    fn validate(&self, keys: &ConfiguredTableMappings) -> MappingValidation;
 
     /// Returns what the records of one topic would do to these tables.
     fn trial(
@@ -88,6 +93,10 @@ pub struct DryRun {
 impl<T: Table> OfflineConnector for TableFactory<T> {
     fn dialect(&self) -> &'static SqlDialect {
         self.dialect
+    }
+
+    fn validate(&self, keys: &ConfiguredTableMappings) -> MappingValidation {
+        validate::validate(self, keys)
     }
 
     fn trial(

@@ -61,6 +61,14 @@ impl<'t> TestSink<'t> {
     ) -> Self {
         let keys = serde_json::from_value(options.clone()).ok();
         let tables = offline::tables(ddl, "ddl", connector.dialect()).unwrap();
+
+        // Validation without tables must accept every mapping that fits some table.
+        if keys.as_ref().is_some_and(|keys| connector.trial(keys, &tables, topic, &[]).is_ok())
+            && let Some(mappings) = options["tables"].get(topic).or(options.get("table"))
+        {
+            let named = serde_json::from_value(serde_json::json!({ "tables": { topic: mappings } })).unwrap();
+            assert_eq!(connector.validate(&named).mistakes, Vec::<String>::new(), "{options}");
+        }
         Self { connector, keys, tables, topic, schemas }
     }
 

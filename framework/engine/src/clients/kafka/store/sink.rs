@@ -3,10 +3,11 @@
 use async_trait::async_trait;
 use serde::Deserialize;
 
+use super::topics::check_output_name;
 use super::{Kafka, Tx};
 use crate::clients::kafka::producer::OutgoingRecord;
 use crate::model::sink::Provenance;
-use crate::{Batch, Preview, Record, Sink, SinkError, Written};
+use crate::{Batch, Failure, Preview, Record, Sink, SinkError, Topics, Written};
 
 /// The options of [`TopicSink`].
 #[derive(Clone, Debug, Deserialize)]
@@ -44,6 +45,19 @@ impl TopicConfig {
 /// A sink that copies the key, value, headers and timestamp of each record to another topic.
 #[derive(Debug)]
 pub struct TopicSink(TopicConfig);
+
+impl TopicSink {
+    /// Checks the names of the output topics of the sink `name`, without a broker.
+    #[doc(hidden)]
+    pub fn validate(config: TopicConfig, name: &str, inputs: &Topics) -> Result<(), Failure> {
+        // An internal topic matches no pattern, so it can stand for their unknown matches.
+        let of_patterns = inputs.patterns().first().map(|_| "__topic");
+        let mut topics = inputs.names().iter().map(|topic| &**topic).chain(of_patterns);
+
+        let sink = Self(config);
+        topics.try_for_each(|topic| check_output_name(name, inputs, &sink.target(topic)))
+    }
+}
 
 #[async_trait]
 impl Sink<Kafka> for TopicSink {

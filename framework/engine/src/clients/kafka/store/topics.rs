@@ -7,7 +7,7 @@ use super::Kafka;
 use crate::clients::kafka::{MonitorError, ProducerPermission, TopicState, TopicWritability};
 use crate::model::store::DeadLetterLimit;
 use crate::util::command_hints::{command, quoted};
-use crate::{Class, Failure, TopicPartition};
+use crate::{Class, Failure, TopicPartition, Topics};
 
 /// An upper bound for the bytes that a dead letter's key, headers and framing add to its record.
 const LETTER_OVERHEAD: usize = 512;
@@ -30,24 +30,28 @@ pub(super) fn from_kafka(error: MonitorError) -> Failure {
     Failure::new(Class::Transient, error.to_string())
 }
 
-impl Kafka {
-    pub(super) fn refuse_input(&self, topic: &str) -> Result<(), Failure> {
-        if !self.0.inputs.select(topic) {
-            return Ok(());
-        }
-        Err(Failure::configuration(format!(
-            "[sinks.{}.target]: topic {topic} is both an output and an input of this sink, so each record \
-             would be copied in an endless loop. Write to another topic, or exclude it from topics",
-            self.0.sink
-        )))
-    }
+/// Fails if a sink must not write to a topic of this name, whether or not the topic exists.
+pub(super) fn check_output_name(sink: &str, inputs: &Topics, topic: &str) -> Result<(), Failure> {
+    let unnamed = |why| Failure::configuration(format!("[sinks.{sink}.target]: {why}"));
+    crate::model::topics::check_name(topic).map_err(unnamed)?;
+    refuse_input(sink, inputs, topic)
+}
 
+pub(super) fn refuse_input(sink: &str, inputs: &Topics, topic: &str) -> Result<(), Failure> {
+    if !inputs.select(topic) {
+        return Ok(());
+    }
+    Err(Failure::configuration(format!(
+        "[sinks.{sink}.target]: topic {topic} is both an output and an input of this sink, so each record \
+         would be copied in an endless loop. Write to another topic, or exclude it from topics"
+    )))
+}
+
+impl Kafka {
     /// Checks that a topic is writable, and returns its partition count. A missing topic is not a record's
     /// fault, so the sink waits for it as for a missing table.
     pub(super) async fn output(&self, topic: &str) -> Result<i32, Failure> {
-        let unnamed = |why| Failure::configuration(format!("[sinks.{}.target]: {why}", self.0.sink));
-        crate::model::topics::check_name(topic).map_err(unnamed)?;
-        self.refuse_input(topic)?;
+        check_output_name(&self.0.sink, &self.0.inputs, topic)?;
         let properties = || (self.0.properties)().unwrap_or_default();
         let why = match self.0.monitor.output(topic).await.map_err(from_kafka)? {
             TopicWritability::Writable { partitions, .. } => return Ok(partitions),

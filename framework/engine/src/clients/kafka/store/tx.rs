@@ -100,7 +100,7 @@ impl Tx {
     }
 
     async fn look_up(&mut self, topic: &str) -> Result<(), Failure> {
-        self.store.refuse_input(topic)?;
+        super::topics::refuse_input(&self.store.0.sink, &self.store.0.inputs, topic)?;
         let open = self.open.as_mut().ok_or_else(not_open)?;
         let Err(trouble) = open.transaction.look_up(topic).await else { return Ok(()) };
         if trouble.is_refusal() {
