@@ -119,17 +119,11 @@ pub(crate) enum CliCommand {
     /// Check the connections, permissions, tables and mappings
     ///
     /// Performs the same checks as the start of `run`, but changes nothing. Each result is marked ok, WARN or
-    /// FIX. If any result is FIX, there is a problem that you must correct, and the exit code is 3. If the
-    /// waiting records need a table, a column or a wider type, the SQL for that follows the results.
-    #[command(after_help = examples(&["check", "check --promote customer.email"]))]
-    Check {
-        /// Print the SQL that moves this field from the column for unknown fields into its own column
-        ///
-        /// Separate nested names with dots. The option can be repeated. It reads the whole table, in order to
-        /// choose a type that fits all stored values.
-        #[arg(long, value_name = "FIELD")]
-        promote: Vec<String>,
-    },
+    /// FIX. If any result is FIX, there is a problem that you must correct, and the exit code is 3. It maps about
+    /// 10,000 records of each topic, and lists each cause of a bad record once. If the waiting records need a
+    /// table, a column or a wider type, the SQL for that follows the results.
+    #[command(after_help = examples(&["check", "check --ddl orders > orders.sql", "check --promote customer.email"]))]
+    Check(crate::commands::check::CheckArgs),
 
     /// Run the configured sinks and relays
     ///

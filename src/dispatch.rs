@@ -51,7 +51,7 @@ pub(crate) fn run(program: Command, arguments: &CliArguments) -> Result<Exit, Cl
 
         CliCommand::Config { schema: false, .. } => start()?.print_config(),
         CliCommand::Run { until_end } => start()?.run_sinks(*until_end),
-        CliCommand::Check { promote } => start()?.run(async |cx| commands::check::run(cx, promote).await),
+        CliCommand::Check(args) => start()?.run(async |cx| commands::check::run(cx, args).await),
         CliCommand::Migrate(args) => start()?.run(async |cx| commands::migrate::run(cx, args).await),
         CliCommand::Preview(args) => start()?.run(async |cx| commands::preview::run(cx, args).await),
         CliCommand::Status(args) => start()?.run(async |cx| commands::status::run(cx, args).await),

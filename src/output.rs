@@ -4,6 +4,7 @@
 use std::fmt::Display;
 use std::io::{ErrorKind, Write};
 
+use oncesink::internal::names;
 use serde::Serialize;
 use serde_json::json;
 
@@ -31,6 +32,16 @@ impl ResultPrinter {
             lines.trim_end().to_owned()
         };
         write(&mut std::io::stdout().lock(), &text)
+    }
+
+    /// Joins the members of a list for a message. Text has only the first few, whereas JSON has all.
+    pub(crate) fn list<T: Display>(self, members: impl IntoIterator<Item = T>, separator: &str) -> String {
+        let mut members = Vec::from_iter(members.into_iter().map(|member| member.to_string()));
+        if !self.json && members.len() > names::SHOWN {
+            let more = members.drain(names::SHOWN..).count();
+            members.push(format!("and {more} more"));
+        }
+        members.join(separator)
     }
 
     /// Prints an error and returns its exit code. In JSON mode the error goes to standard output, so that a

@@ -18,7 +18,7 @@ const OUTPUT: &str = "\
 Commands print their result to standard output and their log to standard error. On a terminal, help
 and tables wrap at the terminal's width. Log levels, partition states and results such as ok and
 WARN are coloured. Set `NO_COLOR=1` to turn colours off. Results that go to a pipe or a file are not
-wrapped or coloured.
+coloured, and only lines of `check` and `status` above 400 characters are wrapped there.
 
 On a terminal, each log line is text that begins with the time in UTC. Otherwise, each line is a
 JSON object with the members `timestamp`, `level`, `message` and `target`. A warning or an error

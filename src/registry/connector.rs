@@ -16,10 +16,10 @@ use oncesink::letters::{self, AcceptedRisks, DeadLetterFilter, RecordReadSetting
 use oncesink::plan::Diagnostic;
 use oncesink::store::operator_rules::CommandError;
 use oncesink::{
-    ConfigSource, Failure, OperableStore, Sink, SinkError, SinkSettings, SinkTask, StartupCheckReport,
+    ConfigSource, Failure, OperableStore, Record, Sink, SinkError, SinkSettings, SinkTask, StartupCheckReport,
 };
 
-use super::preview::{SampledRecords, TopicPreview, previewed};
+use super::preview::{SampledRecords, TopicJudgement, TopicPreview, judged, previewed};
 use super::store::{AnyStore, StoreAdapter};
 
 /// What opening a sink shows about its targets.
@@ -145,6 +145,15 @@ pub(crate) trait AnyConnector: Send + Sync {
         topic: &str,
         sampled: &SampledRecords<'_>,
     ) -> Result<TopicPreview, SinkError>;
+
+    /// Returns all problems that the sink would have with each of these records, without writing anything.
+    async fn judge(
+        &self,
+        sink: &SinkSection,
+        who: &str,
+        topic: &str,
+        records: &[Record<'_>],
+    ) -> Result<TopicJudgement, SinkError>;
 }
 
 /// Implements [`AnyConnector`] for the sink type `K` and the store type `S`.
@@ -181,6 +190,16 @@ impl<S: OperableStore, K: Sink<S>> TypedConnector<S, K> {
                 Err(failed)
             }
         }
+    }
+
+    /// Opens the sink for one topic, and ends its transaction.
+    async fn open_for_samples(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<K, SinkError> {
+        let (store, tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
+        store.rollback(tx).await;
+
+        // A changed key affects which records are bad. The startup checks report a failure of this call.
+        let _ = check_keys(&store, opened.built_in(), &BTreeSet::from([topic.to_owned()])).await;
+        Ok(opened)
     }
 }
 
@@ -384,13 +403,19 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         topic: &str,
         sampled: &SampledRecords<'_>,
     ) -> Result<TopicPreview, SinkError> {
-        let (store, tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
-        store.rollback(tx).await;
-
-        // A changed key affects which records are bad. The startup checks report a failure of this call.
-        let _ = check_keys(&store, opened.built_in(), &BTreeSet::from([topic.to_owned()])).await;
-
+        let opened = self.open_for_samples(sink, topic, who).await?;
         sink.schemas.answer(&sampled.records, || previewed::<S, K>(&opened, sink, topic, sampled)).await?
+    }
+
+    async fn judge(
+        &self,
+        sink: &SinkSection,
+        who: &str,
+        topic: &str,
+        records: &[Record<'_>],
+    ) -> Result<TopicJudgement, SinkError> {
+        let opened = self.open_for_samples(sink, topic, who).await?;
+        sink.schemas.answer(records, || judged::<S, K>(&opened, sink, topic, records)).await?
     }
 }
 

@@ -16,7 +16,7 @@ use oncesink::config::{Config, SinkKind, SinkSection};
 use self::connector::AnyConnector;
 pub(crate) use self::connector::{InspectedTargets, Repetition};
 pub(crate) use self::entry::RegistryEntry;
-pub(crate) use self::preview::{SampledRecords, TopicPreview};
+pub(crate) use self::preview::{RecordOutcome, SampledRecords, TopicJudgement, TopicPreview};
 pub(crate) use self::relay::AnyRelay;
 use self::relay::RelaySupport;
 pub(crate) use self::store::AnyStore;

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink_engine::entries::{EntryStore, EntryTx};
-use oncesink_engine::internal::sink::{BuiltInSink, Provenance, SinkFacts};
+use oncesink_engine::internal::Decision;
+use oncesink_engine::internal::sink::{BuiltInSink, Provenance, RecordJudgement, SinkFacts};
 use oncesink_engine::{
     Account, Batch, Encoded, Failure, MappingSummary, Preview, Record, Sink, SinkError, Statements, Touches,
     Written,
@@ -182,6 +183,26 @@ impl Sink<EntryStore<Redis>> for RedisSink {
 }
 
 impl SinkFacts for RedisSink {
+    /// Only the encoder describes an error in the terms of Redis, so the extractor adds only its decisions.
+    fn judge(&self, topic: &str, records: &[Record<'_>]) -> Option<Vec<RecordJudgement>> {
+        let judge = |(record, extracted)| match (self.operations(record), extracted) {
+            (Ok(operations), _) => Some(RecordJudgement::good(!operations.is_empty())),
+            (Err(SinkError::Bad(mut bad)), RecordJudgement::Bad { mut problems, .. }) => {
+                let first = bad.pop()?;
+                problems.retain(|other| {
+                    Decision::named_in(&other.message).is_some() && !first.message.contains(&other.message)
+                });
+                Some(RecordJudgement::Bad {
+                    reason: first.reason,
+                    problems: [vec![first], problems].concat(),
+                })
+            }
+            (Err(SinkError::Bad(mut bad)), _) => bad.pop().map(RecordJudgement::from),
+            (Err(_), _) => None,
+        };
+        records.iter().zip(self.extractor.judge(topic, records)?).map(judge).collect()
+    }
+
     fn can_duplicate(&self, topic: &str) -> bool {
         self.mappings(topic).iter().any(|mapping| mapping.command.accumulates())
     }

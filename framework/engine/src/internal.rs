@@ -109,7 +109,7 @@ pub mod schemas {
 
 pub mod sink {
     pub use crate::model::sink::{
-        BuiltInSink, ConnectorFacts, Provenance, ReloadNeed, SinkFacts, TransactionKind,
+        BuiltInSink, ConnectorFacts, Provenance, RecordJudgement, ReloadNeed, SinkFacts, TransactionKind,
     };
 }
 

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::names;
+use oncesink_engine::internal::sink::RecordJudgement;
 use oncesink_engine::{Account, BadRecord, Failure, Reason, Record};
 
 use self::times::TimeOutput;
@@ -247,6 +248,11 @@ impl Extractor {
                 consumer.end(&record, rejected.map_or(outcome, Err));
             }
         }
+    }
+
+    /// Judges records by their values alone. Their consumer may find further errors.
+    pub fn judge(&self, topic: &str, records: &[Record<'_>]) -> Option<Vec<RecordJudgement>> {
+        self.0.judge(topic, records)
     }
 
     /// Reports which of the configured field paths these records have.

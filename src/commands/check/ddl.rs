@@ -5,12 +5,10 @@ use std::sync::Arc;
 use oncesink::config::{OnBadRecord, SinkSection};
 use oncesink::internal::offline::DdlPlan;
 use oncesink::plan::Diagnostic;
-use oncesink::{Part, Record};
 use serde::Serialize;
 
 use super::report::CheckFinding;
 use crate::commands::CommandContext;
-use crate::commands::shared::cluster;
 use crate::commands::shared::sample::TopicSample;
 use crate::output::counted;
 
@@ -23,25 +21,28 @@ pub(super) struct NeededDdl {
 
 /// Collects the statements for the topics of one sink.
 pub(super) struct DdlCheck<'c> {
-    context: &'c CommandContext,
     sink: &'c SinkSection,
     pub(super) plan: Box<dyn DdlPlan>,
     examined_records: usize,
     has_more_records: bool,
     /// The topics that could not be examined, each with the reason.
-    failures: Vec<String>,
+    pub(super) failures: Vec<String>,
 }
 
 impl<'c> DdlCheck<'c> {
     /// Returns `None` if the sink has no SQL tables, or if they cannot be read, which the check of the target
     /// reports.
     pub(super) async fn begin(
-        context: &'c CommandContext,
+        context: &CommandContext,
         sink: &'c SinkSection,
         topics: &[Arc<str>],
     ) -> Option<Self> {
         let plan = context.registry.ddl_plan(sink, topics).await?.ok()?;
-        Some(Self { context, sink, plan, examined_records: 0, has_more_records: false, failures: Vec::new() })
+        Some(Self::new(sink, plan))
+    }
+
+    pub(super) fn new(sink: &'c SinkSection, plan: Box<dyn DdlPlan>) -> Self {
+        Self { sink, plan, examined_records: 0, has_more_records: false, failures: Vec::new() }
     }
 
     /// Returns the warnings about columns that the topic's records leave empty.
@@ -54,16 +55,7 @@ impl<'c> DdlCheck<'c> {
     }
 
     async fn examine(&mut self, topic: &str, sample: &TopicSample) -> Result<Vec<Diagnostic>, String> {
-        let mut between = Vec::new();
-        if sample.has_gaps() {
-            let monitor = cluster::monitor(&self.context.config.kafka).map_err(|failed| failed.message)?;
-            let (parts, is_all) =
-                sample.read_gaps(&monitor, self.sink).await.map_err(|error| error.to_string())?;
-            between = parts;
-            self.has_more_records |= !is_all;
-        }
-        let records: Vec<Record<'_>> =
-            sample.pending_parts().chain(&between).flat_map(Part::records).collect();
+        let records = sample.pending();
         let extend = || {
             let warnings = self.plan.unfilled_column_warnings(topic, &records);
             self.plan.with_records(topic, &records, sample.has_waiting()).map(|plan| (plan, warnings))
@@ -73,6 +65,7 @@ impl<'c> DdlCheck<'c> {
 
         self.plan = plan;
         self.examined_records += records.len();
+        self.has_more_records |= sample.is_incomplete;
         Ok(warnings)
     }
 

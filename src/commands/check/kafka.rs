@@ -85,6 +85,7 @@ async fn describe_cluster(
     let metadata = monitor.topics(topics).await.map_err(|error| explain(context, monitor, &error))?;
     let stored = stored_offsets(context, sink).await.unwrap_or_default();
     let mut topic_ids = TopicIdSupport::Told;
+    let mut sizes = Vec::new();
     for topic in metadata {
         if matches!(topic.state, TopicState::Exists { id: None, .. }) {
             topic_ids = TopicIdSupport::Untold;
@@ -92,8 +93,11 @@ async fn describe_cluster(
 
         let row = stored.iter().find(|row| row.place.topic == topic.name);
         let status = StoredTopicStatus::new(&topic.state, row);
-        facts.push(describe_topic(sink, monitor, &topic.name, topic.state, status).await?);
+        // The advice for a topic that is gone is not left out of a long list.
+        let list = if status == StoredTopicStatus::Absent { &mut facts } else { &mut sizes };
+        list.push(describe_topic(sink, monitor, &topic.name, topic.state, status).await?);
     }
+    facts.extend((!sizes.is_empty()).then(|| context.output.list(sizes, "; ")));
 
     if let Some(refusal) = obstacles::group(monitor, kafka, sink).await {
         return Err(refusal);

@@ -5,13 +5,16 @@
 //! report, which states how its records are delivered.
 
 mod capacity;
+mod causes;
 mod connections;
 mod ddl;
 mod fields;
 mod kafka;
+mod mapping;
 mod records;
 mod relay;
 mod report;
+mod sql_only;
 mod target;
 mod transactions;
 
@@ -36,13 +39,33 @@ use crate::terminal::Terminal;
 /// The result of the checks that `run` performs before it reads a record.
 type StartupResult = Result<StartupCheckReport, Failure>;
 
-/// `promoted` has the fields that `--promote` names, which the user wants to give columns of their own.
-pub(crate) async fn run(context: &CommandContext, promoted: &[String]) -> Result<Exit, CliError> {
-    let report = check_all(context, promoted).await?;
+#[derive(Debug, clap::Args)]
+pub(crate) struct CheckArgs {
+    /// Print only the SQL for the tables of this sink, which can be omitted if there is only one
+    ///
+    /// No other check runs, and the exit code is 0 even if SQL is needed. No statement deletes rows.
+    #[arg(long, value_name = "SINK")]
+    ddl: Option<Option<String>>,
+
+    /// Print the SQL that moves this field from the column for unknown fields into its own column
+    ///
+    /// Separate nested names with dots. The option can be repeated. It reads the whole table, in order to
+    /// choose a type that fits all stored values.
+    #[arg(long, value_name = "FIELD")]
+    promote: Vec<String>,
+}
+
+pub(crate) async fn run(context: &CommandContext, args: &CheckArgs) -> Result<Exit, CliError> {
+    if let Some(sink) = &args.ddl {
+        return sql_only::run(context, sink.as_deref(), &args.promote).await;
+    }
+
+    let report = check_all(context, &args.promote).await?;
     context.output.print(&report, &report.text(Terminal::stdout()))?;
     Ok(if report.ok() { Exit::Done } else { Exit::Preflight })
 }
 
+/// `promoted` has the fields that `--promote` names, which the user wants to give columns of their own.
 async fn check_all(context: &CommandContext, promoted: &[String]) -> Result<CheckReport, CliError> {
     let mut report = CheckReport {
         checks: check_registry(context).await,
@@ -93,7 +116,8 @@ async fn check_sink(
 
     let database = DatabaseCheck { context, sink, topics: &topics, left_out: &left_out, topic_ids };
     let guarantee = database.run(report).await?;
-    if !report.is_ok_since(first_check) {
+    // A start would only repeat any other problem. It does not depend on the records.
+    if !report.problems_since(first_check).all(CheckFinding::is_about_records) {
         return Ok(());
     }
     report.checks.extend(partitions_without_offsets(context, sink, &topics).await);
@@ -104,6 +128,8 @@ async fn check_sink(
     };
     match startup {
         Ok(startup) => report_startup(context, sink, startup, report).await,
+        Err(failure)
+            if report.problems_since(first_check).any(|known| known.is_part_of(&failure.message)) => {}
         Err(failure) => report.checks.push(CheckFinding::new("start", &sink.name, Err(failure.to_string()))),
     }
 
@@ -187,7 +213,7 @@ async fn partitions_without_offsets(
         waiting.retain(|place| !stored.contains(place));
         let Some(first) = waiting.first() else { continue };
 
-        let numbers = Vec::from_iter(waiting.iter().map(|place| place.partition.to_string())).join(", ");
+        let numbers = context.output.list(waiting.iter().map(|place| place.partition.to_string()), ", ");
         let reset =
             command_hints::command(format!("reset {} {first} --to OFFSET --reason \"...\"", sink.name));
         let message = format!(

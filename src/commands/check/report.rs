@@ -7,7 +7,13 @@ use serde::Serialize;
 use super::connections::ServerUsers;
 use super::ddl::NeededDdl;
 use super::fields::PromotedFields;
-use crate::terminal::{Colour, Terminal};
+use crate::terminal::{Colour, Terminal, break_at_sentences};
+
+/// The number of characters of a location that the text shows.
+const LOCATION_MAX: usize = 100;
+
+/// A longer line continues in the next one after one of its sentences, even in a pipe.
+const LINE_MAX: usize = 400;
 
 /// The result of one check, which is one line in the output of `check`.
 #[derive(Debug, Serialize)]
@@ -25,6 +31,12 @@ pub(crate) struct CheckFinding {
     /// The first decision that the message asks for.
     #[serde(skip_serializing_if = "Option::is_none")]
     decision: Option<&'static str>,
+    /// The number of sampled records that have the problem.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    records: Option<usize>,
+    /// The position of one of those records.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    record: Option<String>,
     #[serde(rename = "says")]
     message: String,
 }
@@ -39,7 +51,16 @@ impl CheckFinding {
         let ok = verdict.is_ok();
         let message = verdict.unwrap_or_else(|problem| problem);
         let decision = Decision::named_in(&message).map(Decision::name);
-        Self { subject, location: location.into(), ok, warning: false, decision, message }
+        Self {
+            subject,
+            location: location.into(),
+            ok,
+            warning: false,
+            decision,
+            records: None,
+            record: None,
+            message,
+        }
     }
 
     pub(super) fn warning(subject: &'static str, location: impl Into<String>, message: String) -> Self {
@@ -58,6 +79,28 @@ impl CheckFinding {
         Self { warning: self.ok && is_doubtful, ..self }
     }
 
+    /// Says how many records have the problem, and where one of them is.
+    pub(super) fn of_records(self, count: usize, position: String) -> Self {
+        Self { records: Some(count), record: Some(position), ..self }
+    }
+
+    pub(super) fn is_warning(&self) -> bool {
+        self.warning
+    }
+
+    pub(super) fn is_about_records(&self) -> bool {
+        self.subject == "mapping"
+    }
+
+    /// Returns whether another message repeats this one.
+    pub(super) fn is_part_of(&self, message: &str) -> bool {
+        message.contains(&self.message)
+    }
+
+    pub(super) fn message(&self) -> &str {
+        &self.message
+    }
+
     fn table_row(&self, terminal: Terminal) -> Vec<String> {
         let verdict = if !self.ok {
             terminal.paint(Colour::Red, "FIX")
@@ -67,7 +110,12 @@ impl CheckFinding {
             terminal.paint(Colour::Green, "ok")
         };
 
-        vec![self.subject.to_owned(), self.location.clone(), verdict, self.message.clone()]
+        // A long location would indent the message of every other row.
+        let mut location = self.location.clone();
+        if let Some((end, _)) = location.char_indices().nth(LOCATION_MAX) {
+            location.replace_range(end.., "...");
+        }
+        vec![self.subject.to_owned(), location, verdict, self.message.clone()]
     }
 }
 
@@ -95,14 +143,20 @@ impl CheckReport {
 
     /// Returns whether the check with this index and all later ones have passed.
     pub(super) fn is_ok_since(&self, first_check: usize) -> bool {
-        self.checks.iter().skip(first_check).all(|finding| finding.ok)
+        self.problems_since(first_check).next().is_none()
+    }
+
+    /// Returns the failed ones among those checks.
+    pub(super) fn problems_since(&self, first_check: usize) -> impl Iterator<Item = &CheckFinding> {
+        self.checks.iter().skip(first_check).filter(|finding| !finding.ok)
     }
 
     pub(super) fn text(&self, terminal: Terminal) -> String {
         let rows: Vec<_> = self.checks.iter().map(|finding| finding.table_row(terminal)).collect();
         // The SQL is not wrapped, so that it can be pasted.
         let sql: String = self.ddl.iter().map(|needed| format!("\n{}", needed.sql)).collect();
-        format!("{}{}{sql}", terminal.table(&rows), terminal.wrap(&self.guarantees.join("\n")))
+        let results = terminal.table(&rows) + &terminal.wrap(&self.guarantees.join("\n"));
+        Vec::from_iter(results.split('\n').map(|line| break_at_sentences(line, LINE_MAX))).join("\n") + &sql
     }
 }
 

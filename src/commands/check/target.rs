@@ -15,7 +15,8 @@ use oncesink::{SinkError, command_hints};
 
 use super::capacity::event_id_capacity;
 use super::ddl::DdlCheck;
-use super::records::{SampleExtent, event_ids, ids_shared_by_topics, mapping, read_sample};
+use super::mapping::MappingCheck;
+use super::records::{event_ids, ids_shared_by_topics, read_window};
 use super::report::{CheckFinding, CheckReport};
 use super::stored_offsets;
 use super::{fields, transactions};
@@ -107,7 +108,7 @@ impl DatabaseCheck<'_> {
         let verdict = match inspected {
             Ok(found) => {
                 (warnings, written) = (found.warnings, found.written);
-                Ok(describe_server(store, targets.insert(found.targets)))
+                Ok(describe_server(self.context, store, targets.insert(found.targets)))
             }
             Err(SinkError::Failed(failure)) => {
                 Err(SinkError::Failed(failure.of_sink(&sink.name)).to_string())
@@ -156,23 +157,32 @@ impl DatabaseCheck<'_> {
         let sampled_topics = if ddl.is_some() { &all_topics } else { writable };
         for topic in sampled_topics {
             let is_writable = writable.contains(topic);
-            match read_sample(context, sink, topic, SampleExtent::NextAndNewest).await {
-                Ok(Some(sample)) => {
-                    if is_writable {
-                        report.checks.extend(mapping(context, sink, topic, &sample).await);
-                        if let Some(message) = &sample.failed_batch {
-                            report.checks.push(CheckFinding::new("mapping", &**topic, Err(message.clone())));
-                        }
-                    }
-                    if let Some(ddl) = &mut ddl {
-                        report.checks.extend(ddl.add_topic(topic, &sample).await);
-                    }
-                }
+            let sample = match read_window(context, sink, topic).await {
+                Ok(Some(sample)) => sample,
                 Err(error) if is_writable => {
                     report.checks.push(CheckFinding::new("mapping", &**topic, Err(error.message)));
+                    continue;
                 }
-                Ok(None) | Err(_) => {}
+                Ok(None) | Err(_) => continue,
+            };
+
+            // The verdict on a bad record depends on whether there is SQL for it.
+            let unfilled_columns = match &mut ddl {
+                Some(ddl) => ddl.add_topic(topic, &sample).await,
+                None => Vec::new(),
+            };
+            let plan = ddl.as_ref().map(|ddl| &*ddl.plan);
+            let mapping = MappingCheck { context, sink, topic, sample: &sample, plan };
+
+            if is_writable {
+                report.checks.extend(mapping.run().await);
+                if let Some(message) = &sample.failed_batch {
+                    report.checks.push(CheckFinding::new("mapping", &**topic, Err(message.clone())));
+                }
+            } else if !self.left_out.contains(topic) {
+                report.checks.extend(mapping.run_with_planned_tables().await);
             }
+            report.checks.extend(unfilled_columns);
         }
 
         if let Some((finding, needed)) = ddl.and_then(DdlCheck::finish) {
@@ -236,11 +246,16 @@ impl DatabaseCheck<'_> {
 }
 
 /// Returns a text such as `PostgreSQL 18.1; TLS; role app; orders -> public.orders`.
-fn describe_server(store: &StoreCheckReport, targets: &[TopicTarget]) -> String {
-    let routes: Vec<String> = targets.iter().map(|(topic, table)| format!("{topic} -> {table}")).collect();
+fn describe_server(context: &CommandContext, store: &StoreCheckReport, targets: &[TopicTarget]) -> String {
+    let routes = targets.iter().map(|(topic, tables)| route(context, topic, tables));
     let encryption = store.encryption.as_ref().map(|method| format!("; {method}")).unwrap_or_default();
     let role = store.role.as_ref().map(|role| format!("; role {role}")).unwrap_or_default();
-    format!("{}{encryption}{role}; {}", store.server_version, routes.join(", "))
+    format!("{}{encryption}{role}; {}", store.server_version, context.output.list(routes, ", "))
+}
+
+/// Returns a text such as `orders -> public.orders, public.lines`.
+pub(super) fn route(context: &CommandContext, topic: &str, tables: &str) -> String {
+    format!("{topic} -> {}", context.output.list(tables.split(", "), ", "))
 }
 
 fn table_finding(warning: Diagnostic) -> CheckFinding {
@@ -274,14 +289,18 @@ async fn find_renamed_target(
 ) -> Option<String> {
     stored_offsets(context, sink).await.ok()?.into_iter().find_map(|row| {
         let (topic, target) = targets.iter().find(|(topic, _)| *topic == row.place.topic)?;
-        let configured = StoredSinkName::new(&sink.name, target).to_string();
-        let stored = row.sink.filter(|stored| *stored != configured)?;
+        let configured = StoredSinkName::new(&sink.name, target);
+        let stored = row.sink.filter(|stored| *stored != configured.to_string())?;
+        let difference = match StoredSinkName::parse(&stored).and_then(|stored| stored.changes_in(configured))
+        {
+            Some(changes) => format!("belongs to other tables: this configuration {changes}"),
+            None => format!("belongs to {stored:?}, but this configuration has {:?}", configured.to_string()),
+        };
 
         let reset =
             command_hints::command(format!("reset {} {topic} --to stored --reason \"...\"", sink.name));
         Some(format!(
-            "the offset of {} belongs to {stored:?}, but this configuration has {configured:?}. \
-             {UNDO_OR_OWN_GROUP}. {IF_RENAMED}, run: {reset}",
+            "the offset of {} {difference}. {UNDO_OR_OWN_GROUP}. {IF_RENAMED}, run: {reset}",
             row.place
         ))
     })

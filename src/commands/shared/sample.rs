@@ -17,9 +17,9 @@ use super::{cluster, duplicates};
 use crate::commands::{CommandContext, operator_name};
 use crate::exit::CliError;
 use crate::output::counted;
-use crate::registry::{SampledRecords, TopicPreview};
+use crate::registry::{SampledRecords, TopicJudgement, TopicPreview};
 
-/// The number of records that `check` samples from each topic.
+/// The number of the next records that `check` previews for each topic.
 pub(crate) const SAMPLED: usize = 20;
 
 /// The fewest offsets that are read before the end of a partition. Transaction markers take up some of them.
@@ -28,17 +28,26 @@ const TAIL_MIN: usize = 20;
 /// The number of the latest skips that are looked for in a sample.
 const SKIPS_MAX: usize = 1000;
 
-/// Approximate limits for the waiting records of one topic that are read in addition to a sample.
-const BACKLOG_RECORDS_MAX: usize = 10_000;
-const BACKLOG_BYTES_MAX: usize = 32 << 20;
+/// Approximate limits for the records of one topic that `check` reads.
+const WINDOW_RECORDS_MAX: usize = 10_000;
+const WINDOW_BYTES_MAX: usize = 32 << 20;
 
-/// The records that a sink will read next, and the newest records of the topic.
+/// The records that a sink will read next, and the newest records of the topic. `check` adds further records, and
+/// calls them all the *window*.
 #[derive(Default)]
 pub(crate) struct TopicSample {
     next: Vec<Part>,
     newest: Vec<Part>,
     /// The offsets between the next and the newest records.
     gaps: Vec<(TopicPartition, PartitionBounds)>,
+    /// The waiting records in those gaps, as far as they have been read.
+    between: Vec<Part>,
+    /// The records before the waiting ones, as far as they have been read.
+    recent: Vec<Part>,
+    /// For each partition, the offsets that precede the waiting records.
+    history: Vec<(TopicPartition, PartitionBounds)>,
+    /// Whether some waiting records have not been read.
+    pub(crate) is_incomplete: bool,
     /// The partitions whose next record is certain: they have a stored offset, or start at their beginning.
     positioned: BTreeSet<TopicPartition>,
     /// The stored offsets of the topic.
@@ -104,11 +113,20 @@ impl TopicSample {
             }
         }
 
+        let before =
+            |((place, ends), (_, rest)): (&(TopicPartition, PartitionBounds), &(_, PartitionBounds))| {
+                (
+                    place.clone(),
+                    PartitionBounds { last_stable: rest.log_start.min(ends.last_stable), ..*ends },
+                )
+            };
+        let history = logs.iter().zip(&waiting).map(before).collect();
+
         let starts_at_beginning =
             stored.is_empty() && sink.start_group.is_none() && matches!(sink.start, StartPolicy::Earliest);
         let places = logs.into_iter().map(|(place, _)| place);
         let positioned = places.filter(|place| starts_at_beginning || stored.contains_key(place)).collect();
-        Ok(Some(Self { next, newest, gaps, positioned, stored, failed_batch, ..Self::default() }))
+        Ok(Some(Self { next, newest, gaps, history, positioned, stored, failed_batch, ..Self::default() }))
     }
 
     /// Reads what `skip` and `resume --dead-letter` have decided about the records. If the events cannot be
@@ -148,33 +166,70 @@ impl TopicSample {
         self.dead_letter_ends.get(&bad.place).is_some_and(|end| bad.offset < *end)
     }
 
-    /// Returns the waiting records of the sample, or the newest ones if none are waiting.
-    pub(crate) fn pending_parts(&self) -> impl Iterator<Item = &Part> {
-        let is_pending = |part: &&Part| {
-            !self.has_waiting()
-                || self.next.iter().any(|next| next.topic_partition() == part.topic_partition())
-        };
-        self.next.iter().chain(self.newest.iter().filter(is_pending))
-    }
-
-    /// Returns whether further records may be waiting between the next and the newest ones.
-    pub(crate) fn has_gaps(&self) -> bool {
-        !self.gaps.is_empty()
-    }
-
-    /// Reads a limited number of those records, and also returns whether these are all of them.
-    pub(crate) async fn read_gaps(
-        &self,
+    /// Reads further waiting records, and fills the rest of the window with those that precede them.
+    pub(crate) async fn fill_window(
+        &mut self,
         monitor: &Monitor,
         sink: &SinkSection,
-    ) -> Result<(Vec<Part>, bool), MonitorError> {
+    ) -> Result<(), MonitorError> {
         sink.schemas.serve(&self.next);
         sink.schemas.serve(&self.newest);
-        let sizes = Vec::from_iter(self.pending_parts().flat_map(Part::records).map(decompressed_size));
+        let sizes = Vec::from_iter(
+            self.next.iter().chain(&self.newest).flat_map(Part::records).map(decompressed_size),
+        );
         let usual_size = sizes.iter().sum::<usize>() / sizes.len().max(1);
-        let each = BACKLOG_RECORDS_MAX.min(BACKLOG_BYTES_MAX / usual_size.max(1)) / self.gaps.len().max(1);
-        let is_all = self.gaps.iter().all(|(_, gap)| gap.last_stable - gap.log_start <= each as i64);
-        Ok((monitor.first_records(&sink.group, &self.gaps, each).await?, is_all))
+        let room = WINDOW_RECORDS_MAX.min(WINDOW_BYTES_MAX / usual_size.max(1));
+
+        let each = equal_share(&self.gaps, room);
+        self.is_incomplete = self.gaps.iter().any(|(_, gap)| length(gap) > each);
+        self.between = monitor.first_records(&sink.group, &self.gaps, each).await?;
+
+        let used: usize = self.between.iter().map(|part| part.records().count()).sum();
+        let each = equal_share(&self.history, room.saturating_sub(used));
+        let tail = |(place, ends): &(TopicPartition, PartitionBounds)| {
+            (
+                place.clone(),
+                PartitionBounds { log_start: ends.log_start.max(ends.last_stable - each as i64), ..*ends },
+            )
+        };
+        self.recent =
+            monitor.first_records(&sink.group, &Vec::from_iter(self.history.iter().map(tail)), each).await?;
+        Ok(())
+    }
+
+    /// Returns each record that has been read once, beginning with those of [`Self::records`].
+    pub(crate) fn window(&self) -> Vec<Record<'_>> {
+        let others =
+            [&self.between, &self.newest, &self.recent].into_iter().flatten().flat_map(Part::records);
+        let mut seen = self.skipped.clone();
+        let all = self.records(usize::MAX).into_iter().chain(others);
+        all.filter(|record| seen.insert((record.partition(), record.offset()))).collect()
+    }
+
+    /// Returns the waiting records of the window, or the newest ones if none is waiting.
+    pub(crate) fn pending(&self) -> Vec<Record<'_>> {
+        if !self.has_waiting() {
+            return self.newest.iter().flat_map(Part::records).collect();
+        }
+
+        let mut records = self.window();
+        records.retain(|record| self.is_waiting(record));
+        records
+    }
+
+    /// Returns the offsets of a record's partition that precede the waiting ones.
+    fn history_of(&self, record: &Record<'_>) -> Option<&PartitionBounds> {
+        self.history.get(usize::try_from(record.partition()).ok()?).map(|(_, offsets)| offsets)
+    }
+
+    /// Returns whether the sink has yet to read a record.
+    pub(crate) fn is_waiting(&self, record: &Record<'_>) -> bool {
+        self.history_of(record).is_some_and(|history| record.offset() >= history.last_stable)
+    }
+
+    /// Returns whether the sink will read a record's partition from its first offset.
+    pub(crate) fn is_read_from_beginning(&self, record: &Record<'_>) -> bool {
+        self.history_of(record).is_some_and(|history| length(history) == 0)
     }
 
     /// Returns whether the sink has records to read.
@@ -206,6 +261,27 @@ impl TopicSample {
     pub(crate) fn has_certain_start(&self, place: &TopicPartition) -> bool {
         self.positioned.contains(place) && self.next.iter().any(|part| part.topic_partition() == place)
     }
+}
+
+fn length(offsets: &PartitionBounds) -> usize {
+    usize::try_from(offsets.last_stable - offsets.log_start).unwrap_or(0)
+}
+
+/// Returns how many records to read from each range, so that all have about `total` together. What a short range
+/// does not need goes to the longer ones.
+fn equal_share(ranges: &[(TopicPartition, PartitionBounds)], total: usize) -> usize {
+    let mut lengths = Vec::from_iter(ranges.iter().map(|(_, offsets)| length(offsets)));
+    lengths.sort_unstable();
+
+    let mut rest = total;
+    for (index, length) in lengths.iter().enumerate() {
+        let share = rest / (lengths.len() - index);
+        if *length > share {
+            return share;
+        }
+        rest -= length;
+    }
+    total
 }
 
 fn decompressed_size(record: Record<'_>) -> usize {
@@ -370,11 +446,26 @@ pub(crate) async fn previewed(
     let sampled = SampledRecords { fields: fields(&records), records };
     let kind = context.registry.connector(sink).map_err(|failed| oncesink::Failure::fatal(failed.message))?;
     let previewed =
-        kind.preview(sink, &operator_name(), topic, &sampled).await.map_err(|error| match error {
-            SinkError::Failed(failure) => SinkError::Failed(failure.of_sink(&sink.name)),
-            bad => bad,
-        })?;
+        kind.preview(sink, &operator_name(), topic, &sampled).await.map_err(|error| of_sink(sink, error))?;
     Ok((sampled.fields.len(), previewed))
+}
+
+/// Returns all problems that the sink would have with each record, and the report on their fields.
+pub(crate) async fn judged(
+    context: &CommandContext,
+    sink: &SinkSection,
+    topic: &str,
+    records: &[Record<'_>],
+) -> Result<TopicJudgement, SinkError> {
+    let kind = context.registry.connector(sink).map_err(|failed| oncesink::Failure::fatal(failed.message))?;
+    kind.judge(sink, &operator_name(), topic, records).await.map_err(|error| of_sink(sink, error))
+}
+
+fn of_sink(sink: &SinkSection, error: SinkError) -> SinkError {
+    match error {
+        SinkError::Failed(failure) => SinkError::Failed(failure.of_sink(&sink.name)),
+        bad => bad,
+    }
 }
 
 /// Returns the names of the top-level fields in the values that are JSON objects.

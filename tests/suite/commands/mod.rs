@@ -3,6 +3,7 @@
 mod adopt;
 mod advertised_listeners;
 mod advice;
+mod causes;
 mod collected_fields;
 mod column_changes;
 mod conditional_deletes;

@@ -51,7 +51,9 @@ async fn check_warns_about_bad_records_at_the_end_of_a_backlog() {
     pipeline.kafka.produce(&pipeline.topic, [bad()]).await;
     let checked = run(&pipeline, "check").await.assert_success();
     assert!(
-        checked.contains(" WARN ") && checked.contains("bad among the newest records: 1 of 20"),
+        checked.contains(" WARN ")
+            && checked.contains("1 waiting record, at")
+            && checked.contains("/0@100: "),
         "{checked}"
     );
 }
@@ -88,10 +90,10 @@ async fn check_fails_if_only_skipped_records_precede_a_bad_one() {
     assert_eq!(pipeline.count().await, 60);
 }
 
-/// Runs `check`, expects it to pass, and returns its line about the mapping.
+/// Runs `check`, expects it to pass, and returns its last line about the mapping.
 async fn mapping_line(pipeline: &TestPipeline) -> String {
     let checked = run(pipeline, "check").await.assert_success();
-    checked.lines().find(|line| line.starts_with("mapping")).expect(&checked).to_owned()
+    checked.lines().rfind(|line| line.starts_with("mapping")).expect(&checked).to_owned()
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -127,21 +127,17 @@ async fn check_reports_how_records_fit_their_table() {
     );
     assert!(!fixture.kafka.has_group(&fixture.group()).await, "a group was joined");
 
-    // Some bad records cause a warning. If all are bad, the table is probably the wrong one, and `check`
-    // fails.
-    fixture.kafka.produce(topic, [Record::to(0).value("{\"m\":1}")]).await;
+    // A stray record causes a warning. If all are bad, the table is probably the wrong one, and `check` fails.
+    fixture.kafka.produce(topic, [Record::to(0).value("{\"n\":\"x\"}")]).await;
     let report = fixture.run("check").await.assert_success();
-    assert!(
-        report.contains("WARN  11 records sampled, 1 of them bad (oncesink preview shows them); first "),
-        "{report}"
-    );
+    assert!(report.contains("WARN  11 records sampled, 1 of them bad"), "{report}");
 
     fixture.schema.execute(&format!("ALTER TABLE {topic} RENAME n TO k")).await;
     let bad = fixture.run("check").await;
     let line =
         bad.out.lines().find(|line| line.starts_with("mapping")).expect("a line on the mapping").to_owned();
     assert!(line.contains(" FIX "), "{line}");
-    bad.assert_failure(3, &format!("11 records sampled, 11 of them bad (oncesink preview shows them); first {topic}/0@0: field \"n\" has no column"));
+    bad.assert_failure(3, &format!("11 waiting records, such as {topic}/0@0: field \"n\" has no column"));
 }
 
 #[tokio::test]

@@ -65,7 +65,8 @@ impl Account {
     }
 
     /// Returns all findings about the sample, including those that the other fields imply.
-    pub(crate) fn about_sample(&self) -> Vec<Diagnostic> {
+    #[doc(hidden)]
+    pub fn about_sample(&self) -> Vec<Diagnostic> {
         let missing = self.places.iter().filter(|met| met.is_missing());
         let mut found = Vec::from_iter(missing.map(FieldPathMatch::warning));
         found.extend(self.diagnostics.iter().filter(|one| one.shown != Shown::AtTakeover).cloned());

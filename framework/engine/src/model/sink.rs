@@ -19,6 +19,7 @@
 
 mod built_in;
 mod connector;
+mod judgement;
 
 use async_trait::async_trait;
 use serde::de::DeserializeOwned;
@@ -26,6 +27,7 @@ use serde::de::DeserializeOwned;
 use self::built_in::NothingKnown;
 pub use self::built_in::{BuiltInSink, ReloadNeed, SinkFacts};
 pub use self::connector::{ConnectorFacts, Provenance, TransactionKind};
+pub use self::judgement::RecordJudgement;
 use crate::model::accounting::Written;
 use crate::model::batch::{Batch, Encoded};
 use crate::model::error::SinkError;

@@ -61,6 +61,11 @@ impl ColumnAdvice {
         self.conversion = self.conversion.take().or(other.conversion);
     }
 
+    /// Returns whether the script has a statement that is not a comment.
+    pub(super) fn has_statement(&self) -> bool {
+        self.widening.as_ref().is_some_and(|change| change.statement.is_ok())
+    }
+
     /// Returns whether dead letters are the only remedy. A sink that stops at a record names them itself.
     fn is_only_dead_letters(&self) -> bool {
         self.conversion.is_none() && self.options.iter().eq([DEAD_LETTERS])
@@ -117,8 +122,7 @@ impl<T: Table> RowStep<'_, '_, T> {
     #[cold]
     pub(crate) fn with_advice(&self, row: &RowBuilder<'_>, mut bad: Box<BadRecord>) -> Box<BadRecord> {
         let columns = self.mapping.table.columns();
-        // This belongs to the cause, because `check` has no separate advice for a key that cannot be decoded.
-        bad.message.extend((0..columns.len()).filter_map(|index| self.big_endian_advice(index)));
+        self.add_big_endian_advice(&mut bad);
 
         let reports_all_fields = self.action == RowAction::Write && RowBuilder::is_readable_after(&bad);
         let reported = (0..columns.len())
@@ -128,6 +132,12 @@ impl<T: Table> RowStep<'_, '_, T> {
         let advice: String = advice.map(ColumnAdvice::sentence).collect();
         bad.message += &advice;
         bad
+    }
+
+    /// This belongs to the cause, because `check` has no separate advice for a key that cannot be decoded.
+    pub(crate) fn add_big_endian_advice(&self, bad: &mut BadRecord) {
+        let columns = 0..self.mapping.table.columns().len();
+        bad.message.extend(columns.filter_map(|index| self.big_endian_advice(index)));
     }
 
     /// Returns the advice for a numeric column whose key or header looks like a binary integer.

@@ -7,7 +7,9 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
-use oncesink_engine::{Diagnostic, Record};
+use oncesink_engine::internal::names;
+use oncesink_engine::internal::sink::RecordJudgement;
+use oncesink_engine::{BadRecord, Diagnostic, Reason, Record};
 
 use super::advice::ColumnAdvice;
 use super::columns::ColumnTypeEvidence;
@@ -59,6 +61,13 @@ pub trait DdlPlan: Send + Sync {
     /// letters to a sink that already saves them.
     fn statements(&self, saves_dead_letters: bool) -> Vec<String>;
 
+    /// Returns whether one of the statements removes this problem of a record that the plan covers.
+    fn removes(&self, problem: &BadRecord) -> bool;
+
+    /// Judges records as if the missing tables and columns had been added. Returns `None` if a mapping would
+    /// still not fit its table.
+    fn judge(&self, topic: &str, records: &[Record<'_>]) -> Option<Vec<RecordJudgement>>;
+
     /// Returns a warning for each table in which these records leave columns empty, although some of their
     /// fields have no column.
     fn unfilled_column_warnings(&self, topic: &str, records: &[Record<'_>]) -> Vec<Diagnostic>;
@@ -90,6 +99,7 @@ pub(crate) fn empty_plan<T: Table>(
         vacancies,
         additions: Vec::new(),
         advice: BTreeMap::new(),
+        removed_problems: HashSet::new(),
     })
 }
 
@@ -109,7 +119,12 @@ struct PlannedTables<T> {
     additions: Vec<String>,
     /// The advice for each column that some value does not fit, by its qualified name.
     advice: BTreeMap<String, ColumnAdvice>,
+    /// The problems for which there is a statement.
+    removed_problems: HashSet<ProblemKind>,
 }
+
+/// The table, the column and the reason of a bad record.
+type ProblemKind = (String, String, Reason);
 
 impl<T: Table> DdlPlan for PlannedTables<T> {
     fn columns(&self, table: &str) -> Option<Vec<Column>> {
@@ -136,6 +151,7 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
             vacancies: self.vacancies.clone(),
             additions: self.additions.clone(),
             advice: self.advice.clone(),
+            removed_problems: self.removed_problems.clone(),
             ..*self
         };
         let can_continue = plan.add_configured(topic, records)?;
@@ -146,6 +162,21 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
             }
         }
         Ok(Box::new(plan))
+    }
+
+    fn removes(&self, problem: &BadRecord) -> bool {
+        let place = problem.table.clone().zip(problem.column.clone());
+        place.is_some_and(|(table, column)| self.removed_problems.contains(&(table, column, problem.reason)))
+    }
+
+    fn judge(&self, topic: &str, records: &[Record<'_>]) -> Option<Vec<RecordJudgement>> {
+        let mappings = self.compile(topic).ok()?;
+        let foreseen = mappings.foresee(records).ok()?;
+        let mappings = foreseen.map_or(mappings, |foreseen| foreseen.sink);
+
+        // A table is only proposed if it could be inferred, and its absence is reported once.
+        let lacks_table = |mapping: &&Mapping<T>| mapping.absent.is_some() && !mapping.section.creates;
+        if mappings.all_of(topic)?.iter().any(lacks_table) { None } else { mappings.judge(topic, records) }
     }
 
     fn unfilled_column_warnings(&self, topic: &str, records: &[Record<'_>]) -> Vec<Diagnostic> {
@@ -287,7 +318,14 @@ impl<T: Table> PlannedTables<T> {
         }
 
         // The error for a change event in a mapping of another format is the record's own error.
-        self.add_columns(&name, evidence.field_columns(&has_column).unwrap_or_default());
+        let columns = evidence.field_columns(&has_column).unwrap_or_default();
+        if !columns.is_empty() {
+            let reported = unknown.reported.iter().filter(|(_, field)| !has_column(field));
+            let table = mapping.table.display();
+            let problems = reported.map(|(first, _)| (table.clone(), first.clone(), Reason::UnknownField));
+            self.removed_problems.extend(problems);
+        }
+        self.add_columns(&name, columns);
         Ok(())
     }
 
@@ -316,6 +354,14 @@ impl<T: Table> PlannedTables<T> {
                     .or_else(|bad| if RowBuilder::is_readable_after(&bad) { Ok(()) } else { Err(bad) })?;
                 for (index, column) in mapping.table.columns().iter().enumerate() {
                     let Some(advice) = step.advice(&row, index) else { continue };
+                    if let Some(bad) = row.encoded(step, index).err().filter(|_| advice.has_statement()) {
+                        self.removed_problems.insert((
+                            mapping.table.display(),
+                            column.name.clone(),
+                            bad.reason,
+                        ));
+                    }
+
                     let name = format!("{}.{}", mapping.table.display(), column.name);
                     self.advice.entry(name).or_default().add(advice);
                 }
@@ -325,7 +371,9 @@ impl<T: Table> PlannedTables<T> {
                     projection::write_object(unmapped, &mut object);
                     rejected.rows.push(JsonNode { raw: arena.keep(&object), schema: step.row_schema() });
                     rejected.names.extend(unmapped.iter().map(|(name, _)| name.to_string()));
+                    let first = projection::paths(unmapped).first().map(|path| names::kept(path));
                     for (name, rest) in unmapped {
+                        rejected.reported.extend(first.clone().map(|first| (first, name.to_string())));
                         if messages::flattened_column(name, rest, mapping, &row.cells).is_some() {
                             rejected.flattened.insert(name.to_string());
                         }
@@ -344,6 +392,8 @@ struct RejectedFields<'b> {
     rows: Vec<JsonNode<'b>>,
     /// The top-level names in these rows.
     names: HashSet<String>,
+    /// Pairs the field by which a bad record is reported with each of the names in its row.
+    reported: HashSet<(String, String)>,
     /// Those of the names whose objects would fill a column with the option `flatten`.
     flattened: HashSet<String>,
 }

@@ -30,6 +30,7 @@ pub use crate::declared::parse::tables;
 pub use crate::declared::{DeclaredColumn, DeclaredTable, DeclaredType, TableFactory};
 use crate::dialect::SqlDialect;
 use crate::map::expression::ParsedExpression;
+pub use crate::replica::source::UNDECIDED_DELETES;
 use crate::route::topic::TableRoute;
 pub use crate::sink::ddl_plan::read_ddl_plan;
 use crate::statement::Statement;

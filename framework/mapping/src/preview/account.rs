@@ -42,6 +42,8 @@ const ELEMENTS_MAX: usize = 10;
 /// The number of records or rows that is enough to learn the names of their fields. It is small because a
 /// running sink builds the report repeatedly, from many records.
 const SMALL_SAMPLE: usize = 20;
+/// The number of records or rows in which a field path that they have is counted.
+const COUNTED_MAX: usize = 1000;
 /// The path that leads to a whole value, row or key.
 const EMPTY_PATH: &[String] = &[];
 
@@ -416,7 +418,13 @@ impl<'r> MappingSample<'r> {
             (None, _) => (&self.values, EMPTY_PATH),
         };
 
-        let found = roots.iter().filter(|root| root.has(names)).count();
+        // Each count parses the records again, so a large sample is searched only for a path that seems rare.
+        let count = |roots: &[PathRoot<'_>]| roots.iter().filter(|root| root.has(names)).count();
+        let first = &roots[..roots.len().min(COUNTED_MAX)];
+        let (roots, found) = match count(first) {
+            0 => (&roots[..], count(&roots[first.len()..])),
+            found => (first, found),
+        };
         let hint = if found == 0 { describe_alternatives(path, names, roots) } else { String::new() };
         FieldPathMatch::new(column.to_owned(), path.to_string(), found, roots.len(), hint)
     }

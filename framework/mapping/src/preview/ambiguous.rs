@@ -138,8 +138,12 @@ fn misread_warning<T: Table>(
     values: &[Option<AlternativeReading>],
 ) -> Option<Diagnostic> {
     let count = |one: AlternativeReading| values.iter().filter(|other| **other == Some(one)).count();
-    let mut kinds: Vec<AlternativeReading> = values.iter().flatten().copied().collect();
-    kinds.dedup();
+    let mut kinds = Vec::new();
+    for kind in values.iter().flatten() {
+        if !kinds.contains(kind) {
+            kinds.push(*kind);
+        }
+    }
     let suspicion = kinds.into_iter().max_by_key(|one| count(*one))?;
     // An explicit unit in a change event confirms times near 1970, but none after the year 9999.
     let can_be_confirmed = match suspicion {

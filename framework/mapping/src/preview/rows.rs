@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use oncesink_engine::internal::OrderedVersion;
+use oncesink_engine::internal::sink::RecordJudgement;
 use oncesink_engine::{BadRecord, Preview, Record, SinkError, Touches};
 
 use crate::batch::encode::TopicMappings;
@@ -57,6 +58,12 @@ impl<T: Table> TopicMappings<T> {
             Ok(())
         });
         outcome.map(|()| previews).map_err(|bad| (*bad).into())
+    }
+
+    /// See [`SinkFacts::judge`](oncesink_engine::internal::sink::SinkFacts::judge).
+    pub(crate) fn judge(&self, topic: &str, records: &[Record<'_>]) -> Option<Vec<RecordJudgement>> {
+        let arena = RecordArena::default();
+        Some(RecordReader::new(self.topic(topic).ok()?, &arena).judge_all(records))
     }
 
     /// Returns the names of the `add` columns in each of a record's previews.

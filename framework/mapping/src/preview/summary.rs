@@ -29,8 +29,9 @@ impl<T: Table> TopicMappings<T> {
         };
         // A custom statement may touch any table, so no record can be reordered across it.
         if mappings.len() > 1 && mappings.iter().any(|mapping| mapping.is_statement()) {
-            way.push_str(
-                "; these table mappings run record by record because one of them has sql, which is slow",
+            way.insert_str(
+                0,
+                "these table mappings run record by record because one of them has sql, which is slow; ",
             );
         }
         Some(MappingSummary { known, way })

@@ -10,6 +10,9 @@ use crate::map::cascades::DECIDE_CASCADES;
 use crate::route::step::RowStep;
 use crate::table::column::Table;
 
+/// The code of the warning about lost cascades, if every delete is a bad record until they are decided.
+pub const UNDECIDED_DELETES: &str = "undecided_deletes";
+
 /// Returns the settings to check for a source, or those of all sources if the events do not name theirs.
 pub(crate) fn settings(source: Option<SourceDatabase>) -> Vec<String> {
     let replica_identity = format!(
@@ -53,13 +56,16 @@ pub(crate) fn lost_cascades<T: Table>(step: &RowStep<'_, '_, T>) -> Option<Diagn
     }
 
     let table = mapping.table.display();
-    let stop = if mapping.has_mysql_source.is_some() { ". Until then, a delete is a bad record" } else { "" };
+    let (code, stop) = match mapping.has_mysql_source {
+        Some(_) => (UNDECIDED_DELETES, ". Until then, a delete is a bad record"),
+        None => ("lost_cascades", ""),
+    };
     let text = format!(
         "table {table}: the copy misses the changes of cascading foreign keys ({}), because replica = true turns \
          them off and MySQL may not log them",
         names::list(&keys)
     );
-    let warning = Diagnostic::warning("lost_cascades", Decision::LostCascade.label(text))
-        .about(format!("cascades of {table}"));
+    let warning =
+        Diagnostic::warning(code, Decision::LostCascade.label(text)).about(format!("cascades of {table}"));
     Some(warning.with_advice(format!("{DECIDE_CASCADES}. See {MYSQL_SOURCE}{stop}")))
 }

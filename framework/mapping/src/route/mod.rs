@@ -6,7 +6,7 @@
 
 mod cascades;
 pub(crate) mod changed_keys;
-mod doubt;
+pub(crate) mod doubt;
 mod envelopes;
 mod excluded;
 mod key_fields;

@@ -105,6 +105,11 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         Self { accepts_lone_tombstones: true, ..Self::new(topic, arena) }
     }
 
+    /// Makes the message about each record also cover the earlier ones, where one answer can do that.
+    pub(crate) fn accumulate_doubts(&mut self) {
+        self.doubt = Doubt::cumulative();
+    }
+
     /// Calls `on_step` with the steps of a record in their order. Stops at the first error.
     #[inline]
     pub(crate) fn route(
@@ -119,6 +124,11 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     #[inline]
     pub(crate) fn take_doubt(&mut self) -> Option<Box<BadRecord>> {
         self.doubt.take()
+    }
+
+    /// Returns all doubts about the last record.
+    pub(crate) fn take_doubts(&mut self) -> Vec<BadRecord> {
+        self.doubt.take_all()
     }
 
     /// Calls `on_value` with each value of a record, even if no mapping takes it. Stops at the first error.

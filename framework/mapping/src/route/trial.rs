@@ -3,11 +3,28 @@
 //! This is the only module of `route` that uses the row builder, which is in a higher layer.
 
 use oncesink_engine::BadRecord;
+use oncesink_engine::internal::Decision;
 
 use super::doubt::Doubt;
 use super::step::{RoutedValue, RowStep};
 use crate::row::RowBuilder;
 use crate::table::column::Table;
+
+impl<T: Table> RoutedValue<'_, '_, T> {
+    /// Returns the decision that each mapping needs before it can take a step, as for a tombstone. Routing
+    /// itself ends at the first one.
+    pub(crate) fn undecided_mappings(&self) -> Vec<BadRecord> {
+        let doubt = Doubt::default();
+        let error_of = |(position, section): (usize, &usize)| {
+            let (matched, delete_count) =
+                (std::slice::from_ref(section), usize::from(position < self.delete_count));
+            RoutedValue { matched, delete_count, doubt: &doubt, ..*self }.for_each_step(&mut |_| Ok(())).err()
+        };
+
+        let errors = self.matched.iter().enumerate().filter_map(error_of).map(|bad| *bad);
+        errors.filter(|bad| Decision::named_in(&bad.message).is_some()).collect()
+    }
+}
 
 impl<T: Table> RowStep<'_, '_, T> {
     /// Returns the key of this step's row, or `None` if its columns do not accept it.

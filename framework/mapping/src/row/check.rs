@@ -221,21 +221,12 @@ impl<'b> RowBuilder<'b> {
         step: &RowStep<'_, 'b, T>,
         mut found: Box<BadRecord>,
     ) -> Box<BadRecord> {
-        let mapping = step.mapping;
-        let record = step.input.record;
         if !concerns_one_field(found.reason) {
             return found;
         }
 
-        let missing = mapping
-            .constrained
-            .iter()
-            .filter_map(|column| self.null_or_missing_error(mapping, record, *column));
-        let invalid =
-            (0..self.cells.len()).filter_map(|column| self.encoded(step, column).err().map(|bad| *bad));
-
         let mut messages = vec![std::mem::take(&mut found.message)];
-        for other in self.unknown_fields_error(step).into_iter().chain(missing).chain(invalid) {
+        for other in self.field_errors(step) {
             if messages.len() == names::SHOWN {
                 messages.push("and more".to_owned());
                 break;
@@ -246,6 +237,25 @@ impl<'b> RowBuilder<'b> {
         }
         found.message = messages.join("; ");
         found
+    }
+
+    /// Returns the error of each field of the current row. A delete needs only its key.
+    pub(super) fn field_errors<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Vec<BadRecord> {
+        let (mapping, record) = (step.mapping, step.input.record);
+        let mut errors = Vec::new();
+
+        if step.action == RowAction::Write {
+            errors.extend(self.unknown_fields_error(step));
+            let constrained = mapping.constrained.iter();
+            errors.extend(
+                constrained.filter_map(|column| self.null_or_missing_error(mapping, record, *column)),
+            );
+        }
+
+        errors.extend(
+            (0..self.cells.len()).filter_map(|column| self.encoded(step, column).err().map(|bad| *bad)),
+        );
+        errors
     }
 }
 

@@ -29,6 +29,7 @@ pub(crate) mod nulls;
 mod numbers;
 mod old_key;
 mod omitted;
+mod problems;
 mod read;
 pub(crate) mod records;
 mod search_columns;
@@ -167,6 +168,27 @@ impl<'b> RowBuilder<'b> {
         }
 
         let mapping = step.mapping;
+        self.fill(step)?;
+
+        // All rows of a value have the same record key, so that is checked only once.
+        if step.is_first_row() && mapping.reads_key {
+            step.check_key_fields()?;
+        }
+        // Both arms run `check`.
+        match mapping.merge.version {
+            Some(column) => self.check_and_set_version(step, column)?,
+            None => self.check(step)?,
+        }
+
+        // This comes last, because a version that is not written must not count.
+        self.note_narrowed_cells(step);
+        Ok(())
+    }
+
+    /// Reads the fields of a step's row, turns them into cells, and notes the doubts about those.
+    #[inline(always)]
+    fn fill<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
+        let mapping = step.mapping;
         let is_write = step.action == RowAction::Write;
         let reject = |error| Box::new(mapping.reject(step.input.record, error, None));
 
@@ -199,19 +221,6 @@ impl<'b> RowBuilder<'b> {
         self.note_shifted_times(step);
         step.note_lost_cascade();
         self.note_moved_labels(step);
-
-        // Check the result. All rows of a value have the same record key, so that is checked only once.
-        if step.is_first_row() && mapping.reads_key {
-            step.check_key_fields()?;
-        }
-        // Both arms run `check`.
-        match mapping.merge.version {
-            Some(column) => self.check_and_set_version(step, column)?,
-            None => self.check(step)?,
-        }
-
-        // This comes last, because a version that is not written must not count.
-        self.note_narrowed_cells(step);
         Ok(())
     }
 

@@ -16,10 +16,10 @@ const GROWTH_MAX: usize = 100;
 
 /// Routes the records of one topic and builds their rows, one record after the other.
 pub(crate) struct RecordReader<'t, 'b, T> {
-    router: RecordRouter<'t, 'b, T>,
-    arena: &'b RecordArena,
+    pub(super) router: RecordRouter<'t, 'b, T>,
+    pub(super) arena: &'b RecordArena,
     /// The builder for each table mapping, once that has taken a record.
-    builders: Vec<Option<RowBuilder<'b>>>,
+    pub(super) builders: Vec<Option<RowBuilder<'b>>>,
 }
 
 impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
@@ -78,7 +78,8 @@ impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
     }
 }
 
-/// Adds to an error the other errors of its row, the position of the row, and what would make a value fit.
+/// Adds to an error the other errors of its row, the position of the row, and the decision that has caused
+/// it or what would make a value fit.
 #[cold]
 fn complete_error<'b, T: Table>(
     step: &RowStep<'_, 'b, T>,
@@ -87,7 +88,10 @@ fn complete_error<'b, T: Table>(
 ) -> Box<BadRecord> {
     let mut bad = if step.action == RowAction::Write { row.with_other_errors(step, bad) } else { bad };
     bad.message.extend(step.element.or(step.input.nth).map(|nth| format!(" (in the row at index {nth})")));
-    step.with_advice(row, bad)
+
+    let Some(decision) = step.input.doubt.cause_of(&bad) else { return step.with_advice(row, bad) };
+    bad.message += &format!(". This may follow from {decision}");
+    bad
 }
 
 /// Returns the total size of a record's value and the values of its headers.

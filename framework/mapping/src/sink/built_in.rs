@@ -6,20 +6,26 @@
 use std::collections::BTreeSet;
 
 use async_trait::async_trait;
-use oncesink_engine::internal::sink::{BuiltInSink, ReloadNeed, SinkFacts};
+use oncesink_engine::internal::sink::{BuiltInSink, RecordJudgement, ReloadNeed, SinkFacts};
 use oncesink_engine::internal::store::events::TableKeys;
 use oncesink_engine::internal::tables::{RecordedKeys, TargetTable, TopicHazards};
 use oncesink_engine::internal::unknown_fields::NewField;
 use oncesink_engine::tables::TableAlteration;
 use oncesink_engine::{Diagnostic, Failure, Record, SinkError, Touches};
 
-use super::{Database, TableSink};
+use super::{Database, TableSink, duplicates};
 use crate::config::TableSinkConfig;
 use crate::dialect::mode::Mode;
 
 impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
     fn never_commits(&self) -> bool {
         !self.calls_procedure
+    }
+
+    fn judge(&self, topic: &str, records: &[Record<'_>]) -> Option<Vec<RecordJudgement>> {
+        let mut judgements = self.mappings.judge(topic, records)?;
+        duplicates::foresee_taken_ids(&self.mappings, topic, records, &mut judgements);
+        Some(judgements)
     }
 
     fn infers_rows(&self, topic: &str) -> bool {

@@ -6,6 +6,7 @@
 
 use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::manual::DUPLICATE_KEYS;
+use oncesink_engine::internal::sink::RecordJudgement;
 use oncesink_engine::{Batch, Failure, Preview, Reason, Record, SinkError};
 
 use super::changes::TableChanges;
@@ -82,6 +83,28 @@ pub fn blame_taken_ids<T: Table>(
             }) {
                 blame_taken_id(failure);
             }
+        }
+    }
+}
+
+/// Marks each written record as bad if one of its rows is about to get a taken ID.
+pub(super) fn foresee_taken_ids<T: Table>(
+    mappings: &TopicMappings<T>,
+    topic: &str,
+    records: &[Record<'_>],
+    judgements: &mut [RecordJudgement],
+) {
+    let of_topic = mappings.all_of(topic).unwrap_or_default();
+    if of_topic.iter().all(|mapping| mapping.table.behaviour().columns_with_taken_id.is_empty()) {
+        return;
+    }
+
+    for (record, judgement) in records.iter().zip(judgements) {
+        if let Ok(previews) = mappings.previews(record)
+            && let Err(SinkError::Bad(mut bad)) = foresee_taken_id(mappings, record, &previews)
+            && let Some(bad) = bad.pop()
+        {
+            *judgement = bad.into();
         }
     }
 }

@@ -60,6 +60,10 @@ async fn cascades_of_a_source_that_does_not_log_them_are_named<P: TestDatabase>(
     let mut pipeline = pipeline::<P>().await;
     pipeline.target_options = REPLICA.into();
     pipeline.kafka.produce(&pipeline.topic, [event_from("mysql", &json!({ "id": 1 }))]).await;
+    pipeline.cli("check").await.assert_failure(3, "misses the changes of cascading foreign keys");
+
+    // A delete would not stop this sink.
+    pipeline.sink_lines.insert_str(0, "on_bad_record = 'dead-letter'\n");
     pipeline.cli("check").await.assert_failure(0, "misses the changes of cascading foreign keys");
 }
 

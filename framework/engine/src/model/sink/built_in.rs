@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use async_trait::async_trait;
 
+use super::RecordJudgement;
 use crate::model::diagnostic::Diagnostic;
 use crate::model::error::{Failure, SinkError};
 use crate::model::hazards::TopicHazards;
@@ -38,6 +39,13 @@ pub trait SinkFacts: Send + Sync {
     /// record. Returns `None` if that makes no difference.
     fn letter_touches(&self, letter: &Record<'_>) -> Option<Touches> {
         let _ = letter;
+        None
+    }
+
+    /// Judges each of these records of a topic. Unlike [`previews`](crate::Sink::previews), it does not stop
+    /// at a record's first problem. Returns `None` if only the previews can tell.
+    fn judge(&self, topic: &str, records: &[Record<'_>]) -> Option<Vec<RecordJudgement>> {
+        let _ = (topic, records);
         None
     }
 

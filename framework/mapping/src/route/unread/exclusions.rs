@@ -27,17 +27,20 @@ pub(super) fn advice<T: Table>(step: &RowStep<'_, '_, T>, searches: &[&Search<'_
         return String::new();
     }
 
-    let lasting_entries = |mapping: &Mapping<T>| {
+    let doubt = step.input.doubt;
+    let exact = doubt.with_earlier(("exact", step.section), exact);
+    let lasting_entries = |section: usize, mapping: &Mapping<T>| {
         let unread = fields().filter(|(search, path)| search.is_unread_by(mapping, path));
-        Vec::from_iter(unread.filter_map(|(search, path)| search.lasting_entry(mapping, path)))
+        let entries = unread.filter_map(|(search, path)| search.lasting_entry(mapping, path));
+        doubt.with_earlier(("lasting", section), entries.collect())
     };
-    let own = lasting_entries(step.mapping);
+    let own = lasting_entries(step.section, step.mapping);
     let exact_line = step.mapping.section.excluded.line_with(&exact);
 
     // The mappings with the same line share it. That of the step comes first.
     let mut lines = vec![(step.mapping.section.excluded.line_with(&own), vec![step.section])];
     for (section, other) in other_takers(step) {
-        let entries = lasting_entries(other);
+        let entries = lasting_entries(section, other);
         let line = other.section.excluded.line_with(&entries);
         match lines.iter_mut().find(|(known, _)| *known == line) {
             _ if entries.is_empty() => {}

@@ -37,7 +37,7 @@ impl<T: Table> Search<'_, '_, T> {
             let message = format!(
                 "no column is mapped to {}, and a table mapping has unknown_fields = \"error\" (see \
                  {PARTLY_READ_OBJECTS})",
-                listed(rejected.iter())
+                names::list(quoted(rejected.iter()))
             );
             return Err(Box::new(
                 self.bad_record(RecordError::new(Reason::UnknownField, message), &rejected[0]),
@@ -76,14 +76,15 @@ fn describe<T: Table>(first: &Search<'_, '_, T>, searches: &[&Search<'_, '_, T>]
         _ => ("nothing reads".to_owned(), "Map what you need in columns"),
     };
 
+    let fields = quoted(searches.iter().flat_map(|search| &search.found.undecided));
     format!(
         "{}: {cause} {}. {fix}{}. See {PARTLY_READ_OBJECTS}",
         mapping.table.display(),
-        listed(searches.iter().flat_map(|search| &search.found.undecided)),
+        names::list(first.step.input.doubt.with_earlier(("fields", first.step.section), fields)),
         exclusions::advice(first.step, searches)
     )
 }
 
-fn listed<'p>(paths: impl Iterator<Item = &'p Vec<String>>) -> String {
-    names::list(paths.map(|path| names::field(&path.join("."))))
+fn quoted<'p>(paths: impl Iterator<Item = &'p Vec<String>>) -> Vec<String> {
+    paths.map(|path| names::field(&path.join("."))).collect()
 }

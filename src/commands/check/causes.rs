@@ -1,0 +1,227 @@
+//! Groups the bad records of a topic by their cause, so that `check` reports each cause once.
+//!
+//! A cause fails the check if a waiting record would stop its partition, and a decision or the printed SQL removes
+//! it. Any other cause may be a stray record, and fails the check only if a partition cannot write anything.
+
+use std::collections::{BTreeSet, HashMap};
+
+use oncesink::config::{OnBadRecord, SinkSection};
+use oncesink::internal::Decision;
+use oncesink::internal::offline::{DdlPlan, without_advice};
+use oncesink::internal::sink::RecordJudgement;
+use oncesink::{BadRecord, Reason, Record, command_hints};
+
+use super::report::CheckFinding;
+use crate::commands::shared::sample::TopicSample;
+use crate::output::counted;
+
+/// The number of fields without a column that are told apart in one table. Producers can invent any number.
+const FIELDS_MAX: usize = 20;
+
+/// What the records of one cause have in common.
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct CauseKey {
+    reason: Reason,
+    table: Option<String>,
+    column: Option<String>,
+    /// The message of a decision, which has its answers. That of an error can differ for each record.
+    answers: Option<String>,
+}
+
+struct Cause {
+    /// The problem of the first record that has this cause. A waiting record is preferred.
+    example: BadRecord,
+    records: usize,
+    waiting: usize,
+    /// Whether a waiting record would stop its partition.
+    stops: bool,
+    /// Whether a decision or the printed SQL removes the cause.
+    has_remedy: bool,
+    /// Whether the partition of `example` would stop there before it writes anything.
+    is_next: bool,
+}
+
+/// The result of judging the records of one topic.
+#[derive(Default)]
+pub(super) struct TopicCauses {
+    causes: Vec<Cause>,
+    indices: HashMap<CauseKey, usize>,
+    /// The number of causes with a field's name, by their table.
+    field_counts: HashMap<Option<String>, usize>,
+    pub(super) records: usize,
+    pub(super) bad_records: usize,
+    waiting: usize,
+    /// Whether any record writes or deletes something.
+    pub(super) has_written_record: bool,
+}
+
+impl TopicCauses {
+    /// `records` must begin with the next records of the sample, each partition in the order of its offsets.
+    pub(super) fn new(
+        sink: &SinkSection,
+        sample: &TopicSample,
+        plan: Option<&dyn DdlPlan>,
+        records: &[Record<'_>],
+        judgements: Vec<RecordJudgement>,
+    ) -> Self {
+        let mut found = Self { records: records.len(), ..Self::default() };
+        let next_count = sample.records(usize::MAX).len();
+        let mut begun = BTreeSet::new();
+
+        for (index, (record, judgement)) in records.iter().zip(judgements).enumerate() {
+            let is_waiting = sample.is_waiting(record);
+            found.waiting += usize::from(is_waiting);
+
+            // A skipped record decides nothing about its partition.
+            let is_next = !matches!(judgement, RecordJudgement::Skipped)
+                && is_waiting
+                && index < next_count
+                && begun.insert(record.partition())
+                && sample.has_certain_start(record.topic_partition());
+
+            let RecordJudgement::Bad { reason, problems } = judgement else {
+                found.has_written_record |= matches!(judgement, RecordJudgement::Written);
+                continue;
+            };
+            // A reader that sees the whole partition knows that such a tombstone has no row.
+            if reason == Reason::LoneTombstone && (!is_waiting || sample.is_read_from_beginning(record)) {
+                continue;
+            }
+
+            found.bad_records += 1;
+            for problem in problems {
+                let stops = is_waiting && stops_partition(sink, sample, reason, &problem);
+                let has_remedy =
+                    decision(&problem).is_some() || plan.is_some_and(|plan| plan.removes(&problem));
+                let waiting = usize::from(is_waiting);
+                found.add(Cause {
+                    example: problem,
+                    records: 1,
+                    waiting,
+                    stops,
+                    has_remedy,
+                    is_next: is_next && stops,
+                });
+            }
+        }
+        found
+    }
+
+    fn add(&mut self, new: Cause) {
+        let key = self.key_of(&new.example);
+        let index = *self.indices.entry(key).or_insert(self.causes.len());
+        let Some(cause) = self.causes.get_mut(index) else { return self.causes.push(new) };
+
+        if (new.is_next, new.stops, new.waiting > 0) > (cause.is_next, cause.stops, cause.waiting > 0) {
+            cause.example = new.example;
+        }
+        cause.records += 1;
+        cause.waiting += new.waiting;
+        cause.stops |= new.stops;
+        cause.has_remedy |= new.has_remedy;
+        cause.is_next |= new.is_next;
+    }
+
+    fn key_of(&mut self, bad: &BadRecord) -> CauseKey {
+        let (reason, table) = (bad.reason, bad.table.clone());
+        let answers = decision(bad).map(|_| bad.message.clone());
+        // The message of a decision tells the columns apart.
+        let column = bad.column.clone().filter(|_| answers.is_none());
+        let key = CauseKey { reason, table, column, answers };
+        if !matches!(reason, Reason::UnknownField | Reason::UnreadField) || self.indices.contains_key(&key) {
+            return key;
+        }
+
+        let count = self.field_counts.entry(key.table.clone()).or_default();
+        *count += 1;
+        if *count > FIELDS_MAX { CauseKey { column: None, answers: None, ..key } } else { key }
+    }
+
+    /// Returns whether some cause fails the check.
+    pub(super) fn fail(&self) -> bool {
+        self.causes.iter().any(Cause::fails)
+    }
+
+    /// Returns whether the check fails for a decision about a table whose name ends `subject`.
+    pub(super) fn has_decision(&self, wanted: Decision, subject: &str) -> bool {
+        self.causes.iter().filter(|cause| cause.fails()).map(|cause| &cause.example).any(|bad| {
+            decision(bad) == Some(wanted) && bad.table.as_ref().is_some_and(|table| subject.ends_with(table))
+        })
+    }
+
+    /// Returns a finding for each cause, beginning with those that fail the check. If the mapping fits no record,
+    /// `all_fail` is set.
+    pub(super) fn findings(mut self, sink: &SinkSection, topic: &str, all_fail: bool) -> Vec<CheckFinding> {
+        self.causes.sort_by_key(|cause| (!cause.fails(), !cause.stops));
+        let finding = |cause: &Cause| {
+            let text = cause.describe(sink, self.waiting);
+            let verdict = if all_fail || cause.fails() { Err(text) } else { Ok(text) };
+            let table = cause.example.table.as_ref();
+            let location = table.map_or_else(|| topic.to_owned(), |table| format!("{topic} -> {table}"));
+            CheckFinding::new("mapping", location, verdict)
+                .warning_if(true)
+                .of_records(cause.records, cause.position())
+        };
+        self.causes.iter().map(finding).collect()
+    }
+}
+
+impl Cause {
+    fn fails(&self) -> bool {
+        self.is_next || (self.stops && self.has_remedy)
+    }
+
+    fn position(&self) -> String {
+        format!("{}@{}", self.example.place, self.example.offset)
+    }
+
+    /// `all_waiting` is the number of the topic's waiting records that were judged.
+    fn describe(&self, sink: &SinkSection, all_waiting: usize) -> String {
+        let BadRecord { place, offset, message, .. } = &self.example;
+        let count = match self.waiting {
+            0 => counted(self.records, "earlier record"),
+            waiting if waiting == self.records => counted(waiting, "waiting record"),
+            waiting => format!("{} records ({waiting} waiting)", self.records),
+        };
+        let at = if self.records == 1 { "at" } else { "such as" };
+
+        // The advice on values follows the results, together with the SQL.
+        let cause = without_advice(message);
+        let mut text = format!("{count}, {at} {}: {cause}", self.position());
+
+        if self.is_next {
+            text += &format!(". {place} cannot continue, because its next record is bad");
+        }
+        let may_be_stray = self.waiting == 1 || self.waiting * 2 < all_waiting;
+        if self.is_next && may_be_stray && !self.has_remedy {
+            let skip = format!("skip {} {place} --expect {offset} --reason \"...\"", sink.name);
+            text += &format!(
+                ". If it may be lost, let the sink stop there, and then run: {}",
+                command_hints::command(skip)
+            );
+        }
+        text
+    }
+}
+
+fn decision(bad: &BadRecord) -> Option<Decision> {
+    Decision::named_in(&bad.message)
+}
+
+/// Returns whether a waiting record would stop its partition if the sink reports it with this reason.
+pub(super) fn stops_partition(
+    sink: &SinkSection,
+    sample: &TopicSample,
+    reason: Reason,
+    bad: &BadRecord,
+) -> bool {
+    match sink.on_bad_record {
+        _ if reason == Reason::UnreadableHeaders => true,
+        _ if sample.is_in_dead_letter_range(bad) => false,
+        OnBadRecord::Stop => true,
+        OnBadRecord::DeadLetter => false,
+        OnBadRecord::Skip => {
+            !reason.is_skippable() || (reason == Reason::UnknownSchema && sink.schemas.may_be_hidden())
+        }
+    }
+}
