@@ -9,7 +9,7 @@ use std::cmp::Ordering;
 use regex::Regex;
 use serde_json::{Map, Value};
 
-use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, csv_boolean};
+use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
 use crate::decode::arena::RecordArena;
 use crate::decode::csv::CsvFormat;
 use crate::decode::document::JsonNode;
@@ -166,7 +166,7 @@ impl AcceptedValue {
     fn is(&self, text: &str) -> bool {
         self.text == text
             || (self.is_number && Decimal::parse(&self.text) == Decimal::parse(text))
-            || self.boolean.is_some_and(|boolean| text == if boolean { "1" } else { "0" })
+            || self.boolean.is_some_and(|boolean| spelled_boolean(text) == Some(boolean))
     }
 
     /// Returns whether one value of a record can be both this one and another.
@@ -174,14 +174,24 @@ impl AcceptedValue {
         self.is(&other.text) || other.is(&self.text)
     }
 
-    /// Returns whether a CSV value is this one, in any spelling that a column of its type accepts.
+    /// Returns whether a CSV value is this one. Blanks around a number or a boolean do not count.
     fn is_spelled(&self, text: &str, format: &CsvFormat) -> bool {
-        match self.boolean {
-            Some(boolean) => csv_boolean(format.unpadded(text)) == Some(boolean),
-            None if self.is_number => self.is(format.unpadded(text)),
-            None => self.is(text),
-        }
+        self.is(if self.is_number || self.boolean.is_some() { format.unpadded(text) } else { text })
     }
+}
+
+/// Returns the boolean that a word or a number stands for in a condition.
+fn spelled_boolean(text: &str) -> Option<bool> {
+    let is = |words: [&str; 4]| words.iter().any(|word| word.eq_ignore_ascii_case(text));
+    if is(["true", "t", "yes", "y"]) {
+        return Some(true);
+    }
+    if is(["false", "f", "no", "n"]) {
+        return Some(false);
+    }
+
+    let number = Decimal::parse(text)?;
+    if number.is_zero() { Some(false) } else { (Some(number) == Decimal::parse("1")).then_some(true) }
 }
 
 impl<'b> FoundField<'b> {

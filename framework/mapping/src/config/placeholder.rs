@@ -7,18 +7,32 @@ use super::condition::FoundField;
 use crate::convert::csv_boolean;
 use crate::decode::json;
 use crate::decode::schema::Encoding;
+use crate::value::wall_time::days_since_epoch;
 use crate::value::{self, ColumnReadOptions, Decimal};
 
-const ZERO_DATES: [&str; 2] = ["0001-01-01", "0000-00-00"];
-/// The first digits of the time 0001-01-01 as an epoch number, in any unit.
-const ZERO_TIME_AS_NUMBER: &str = "-62135596800";
+/// A year, a month and a day.
+type CalendarDate = (i32, i8, i8);
+
+/// The dates that stand for no time, each with a description of its epoch number. PHP reads MySQL's zero date
+/// as the second one.
+const MARKER_DATES: [(CalendarDate, &str); 5] = [
+    ((1, 1, 1), "the epoch number of the year 1"),
+    ((-1, 11, 30), "the epoch number of the zero date"),
+    ((1753, 1, 1), "the epoch number of 1753-01-01"),
+    ((1900, 1, 1), "the epoch number of 1900-01-01"),
+    ((9999, 12, 31), "the epoch number of 9999-12-31"),
+];
 const NIL_UUID: &str = "00000000-0000-0000-0000-000000000000";
 
 impl FoundField<'_> {
     /// Returns whether this is a certain placeholder. `is_typed` says that its columns cannot store `""`.
     pub(crate) fn is_absent(&self, is_typed: bool, is_debezium: bool) -> bool {
-        let is_zero_time = |text: &str| ZERO_DATES.iter().any(|date| text.trim_start().starts_with(date));
         self.has_text(is_debezium, |text| is_zero_time(text) || (is_typed && text.is_empty()))
+    }
+
+    /// Returns whether this is a time in the year 1 or earlier.
+    pub(super) fn is_zero_time(&self, is_debezium: bool) -> bool {
+        self.has_text(is_debezium, is_zero_time)
     }
 
     /// Describes this value if it is a doubtful placeholder.
@@ -35,10 +49,7 @@ impl FoundField<'_> {
             Self::Csv { .. } => csv_boolean(text) == Some(false),
             _ => text.eq_ignore_ascii_case("false"),
         };
-        let is_epoch = |text: &str| {
-            let instant = || value::instant(&json::string(text), 6, &ColumnReadOptions::default());
-            text.starts_with("1970-01-01") || (text.starts_with("1969-12-31") && instant() == Ok(0))
-        };
+        let is_last_year = |text: &str| written_date(text).is_some_and(|(year, ..)| year >= 9999);
 
         let kinds = [
             (is_empty || is(&str::is_empty), "blank"),
@@ -47,14 +58,69 @@ impl FoundField<'_> {
                 "zero",
             ),
             (is(&is_false), "false"),
-            (is(&is_epoch), "the date 1970-01-01"),
-            (is(&|text| text.starts_with(ZERO_TIME_AS_NUMBER)), "the epoch number of the year 1"),
+            (is(&|text| Decimal::parse(text) == Decimal::parse("-1")), "-1"),
+            (is(&|text| is_new_year(text, 1970)), "the date 1970-01-01"),
+            (is(&|text| is_new_year(text, 1900)), "the date 1900-01-01"),
+            (is(&|text| is_new_year(text, 1753)), "the date 1753-01-01"),
+            (is(&is_last_year), "in the year 9999 or later"),
+            (is(&|text| matches!(text, "infinity" | "-infinity")), "infinite"),
             (is(&|text| text.eq_ignore_ascii_case("null") || text == "\\N"), "a marker for NULL"),
             (
                 is(&|text| schema.and_then(|of| of.unset_label.as_deref()) == Some(text)),
                 "the default of its enum",
             ),
         ];
-        kinds.into_iter().find_map(|(applies, kind)| applies.then_some(kind))
+        let numbers = MARKER_DATES.map(|(date, kind)| (is(&|text| is_epoch_number(text, date)), kind));
+        kinds.into_iter().chain(numbers).find_map(|(applies, kind)| applies.then_some(kind))
     }
+}
+
+/// West of Greenwich, Go's zero time is on the last day of the year 0.
+fn is_zero_time(text: &str) -> bool {
+    written_date(text.trim_start()).is_some_and(|(year, ..)| year <= 1)
+}
+
+/// Returns whether a time is on the first day of a year, or is the instant at which that day begins in UTC.
+fn is_new_year(text: &str, year: i32) -> bool {
+    let instant = || value::instant(&json::string(text), 6, &ColumnReadOptions::default());
+    match written_date(text) {
+        Some(date) if date == (year - 1, 12, 31) => {
+            instant() == Ok(days_since_epoch(year, 1, 1) * value::DAY)
+        }
+        date => date == Some((year, 1, 1)),
+    }
+}
+
+/// Returns whether a number is a time on a date in any unit and any time zone.
+fn is_epoch_number(text: &str, (year, month, day): CalendarDate) -> bool {
+    let Ok(number) = text.split('.').next().unwrap_or_default().parse::<i128>() else { return false };
+    let days = i128::from(days_since_epoch(year, month, day));
+
+    // The calendar of `java.util.Date` is two days off in the year 1. A positive count of days may be an ID.
+    let is_near = |per_second: &i128| (number.div_euclid(86_400 * per_second) - days).abs() <= 2;
+    (number == days && days < 0) || [1, 1_000, 1_000_000, 1_000_000_000].iter().any(is_near)
+}
+
+/// Returns the date with which a text begins, as in `-0001-11-30T00:00` or `1/1/0001 12:00 AM`. It need not
+/// exist. If the year comes last, the month and the day may be swapped.
+fn written_date(text: &str) -> Option<CalendarDate> {
+    let (sign, text) = match text.strip_prefix('-') {
+        Some(rest) => (-1, rest),
+        None => (1, text.strip_prefix('+').unwrap_or(text)),
+    };
+    let separator = text.chars().find(|next| !next.is_ascii_digit()).filter(|next| "-/.".contains(*next))?;
+
+    let mut parts = text.splitn(3, separator);
+    let (first, second, rest) = (parts.next()?, parts.next()?, parts.next()?);
+    let third = rest.split(|next: char| !next.is_ascii_digit()).next()?;
+
+    // A version such as `1.2.0001` is no date.
+    let (year, month, day) = match [first, second, third].map(str::len) {
+        [4.., 2, 2] => (first, second, third),
+        [2, 2, 4] => (third, first, second),
+        [1 | 2, 1 | 2, 4] if separator == '/' => (third, first, second),
+        _ => return None,
+    };
+    let (month, day): (i8, i8) = (month.parse().ok()?, day.parse().ok()?);
+    (month.min(day) <= 12 && month.max(day) <= 31).then_some((sign * year.parse::<i32>().ok()?, month, day))
 }

@@ -148,6 +148,16 @@ impl RecordFilter {
         self.fits_without(input, |place| input.value.is_none() && is_in_value(place))
     }
 
+    /// Like [`RecordFilter::fits`], but a zero time meets `exists = false`.
+    pub(crate) fn fits_without_zero_times(&self, input: FilterInput<'_, '_>) -> Result<bool, RecordError> {
+        // `exists = false` is the only test of its field.
+        let is_met = |place: &FieldPath| {
+            self.absent_paths().any(|absent| absent == place)
+                && matches!(input.find(place), Ok(Some(found)) if found.is_zero_time(input.is_debezium))
+        };
+        self.fits_without(input, |place| (input.value.is_none() && is_in_value(place)) || is_met(place))
+    }
+
     /// Returns whether a record matches if the conditions on some field paths are ignored.
     #[inline]
     pub(crate) fn fits_without(

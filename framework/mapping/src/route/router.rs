@@ -53,6 +53,8 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
     header_names: Option<HeaderNames<'t>>,
     /// Whether a value can delete the rows of any mapping.
     has_delete_conditions: bool,
+    /// Whether a mapping that writes has `exists = false` in its `when`.
+    tests_absence: bool,
     /// Whether a delete or a truncate of Debezium can [miss](super::missed) a mapping.
     filters_change_events: bool,
     /// Whether a skip without a condition can take a `TRUNCATE` from Canal.
@@ -88,6 +90,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             csv: topic.csv_fields(arena).map(Rc::new),
             header_names: topic.csv_format().and_then(HeaderNames::new),
             has_delete_conditions: topic.mappings().any(|mapping| mapping.section.deletes_by_value()),
+            tests_absence: topic.sections.iter().any(TableRoute::tests_absence),
             filters_change_events: topic.filters_change_events(),
             may_skip_truncates: topic.skips_the_rest()
                 && topic
@@ -405,6 +408,27 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             self.matched.push(index);
             if matches!(section, TableRoute::Skip(_)) {
                 break;
+            }
+        }
+
+        if self.tests_absence { self.match_without_zero_times(input) } else { Ok(()) }
+    }
+
+    /// Gives a value that no mapping writes to those that only a zero time keeps from taking it. If another
+    /// mapping writes the value, that one may be meant for such times, and the row would be written twice.
+    #[inline(never)]
+    fn match_without_zero_times(&mut self, input: FilterInput<'_, 'b>) -> Result<(), RecordError> {
+        let sections = &self.topic.sections;
+        let reached = match self.matched.first() {
+            Some(first) if sections[*first].mapping().is_some() => return Ok(()),
+            skip => skip.copied().unwrap_or(sections.len()),
+        };
+
+        let mut takers = 0;
+        for (index, section) in sections[..reached].iter().enumerate() {
+            if section.takes_without_zero_times(input)? {
+                self.matched.insert(takers, index);
+                takers += 1;
             }
         }
         Ok(())

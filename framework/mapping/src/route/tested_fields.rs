@@ -32,7 +32,7 @@ impl<T: Table> TopicRoutes<T> {
         Some(CsvFields { format, texts: tested.filter(is_text).collect() })
     }
 
-    /// Finds the columns of the fields whose presence deletes or skips. Sets `typed_marks`, and the
+    /// Finds the columns of the fields whose presence deletes or skips, or fails a `when`. Sets `typed_marks`, and the
     /// `placeholder_columns` of each mapping.
     pub(super) fn find_columns_of_marks(&mut self) {
         let arena = RecordArena::default();
@@ -52,8 +52,9 @@ impl<T: Table> TopicRoutes<T> {
                     let marks = skipping
                         .iter()
                         .chain(mapping.section.delete_when.iter().flat_map(RecordFilter::marks));
-                    let columns = marks.flat_map(|place| {
-                        let is_typed = self.typed_marks.contains(place);
+                    let marks = marks.map(|place| (place, self.typed_marks.contains(place)));
+                    let absent = mapping.section.when.absent_paths().map(|place| (place, false));
+                    let columns = marks.chain(absent).flat_map(|(place, is_typed)| {
                         columns_of(mapping, place).map(move |column| (column, is_typed))
                     });
                     let columns = Vec::from_iter(

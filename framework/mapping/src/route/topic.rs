@@ -71,17 +71,27 @@ impl<T> TableRoute<T> {
         if when.is_empty() {
             return Ok(true);
         }
+        Ok(self.can_test(input) && when.fits(input)?)
+    }
 
-        // A tombstone has no value to test. It can match a `when` that reads the value only if the mapping
-        // says what to do with tombstones, and the tests of the value are then left out. The policy `Bad`,
-        // which makes a tombstone a bad record, is what a mapping has if it does not say.
-        let handles_tombstones =
-            || self.mapping().is_some_and(|mapping| mapping.tombstones != TombstonePolicy::Bad);
-        if input.value.is_none() && when.reads_value() && !handles_tombstones() {
-            return Ok(false);
-        }
+    /// Returns whether this mapping writes, and takes a value if a zero time meets `exists = false`.
+    pub(super) fn takes_without_zero_times(&self, input: FilterInput<'_, '_>) -> Result<bool, RecordError> {
+        Ok(self.tests_absence() && self.can_test(input) && self.when().fits_without_zero_times(input)?)
+    }
 
-        when.fits(input)
+    /// Returns whether this mapping writes, and its `when` has `exists = false`.
+    pub(super) fn tests_absence(&self) -> bool {
+        self.mapping().is_some() && self.when().absent_paths().next().is_some()
+    }
+
+    /// A tombstone has no value to test. It can match a `when` that reads the value only if the mapping says
+    /// what to do with tombstones, and the tests of the value are then left out. The policy `Bad`, which makes
+    /// a tombstone a bad record, is what a mapping has if it does not say.
+    #[inline]
+    fn can_test(&self, input: FilterInput<'_, '_>) -> bool {
+        input.value.is_some()
+            || !self.when().reads_value()
+            || self.mapping().is_some_and(|mapping| mapping.tombstones != TombstonePolicy::Bad)
     }
 }
 

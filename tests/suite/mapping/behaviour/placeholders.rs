@@ -9,6 +9,12 @@ cases!(
     other_uses_of_exists_take_a_placeholder_for_a_value,
     undeclared_csv_marker_needs_a_decision,
     boolean_condition_matches_ones_and_zeros,
+    boolean_condition_matches_words_in_any_case,
+    any_time_up_to_the_year_one_is_absent,
+    marker_dates_and_minus_one_need_a_decision,
+    zero_time_meets_exists_false_if_nothing_else_writes_it,
+    zero_time_stays_with_the_mapping_that_takes_it,
+    zero_time_never_deletes_or_skips_by_its_absence,
 );
 
 const GONE: &str = "{ mode = 'upsert', delete_when.'value.gone'.exists = true }";
@@ -102,4 +108,116 @@ fn boolean_condition_matches_ones_and_zeros() -> Case {
     )
     .rows("SELECT id FROM if_true ORDER BY id", ["3", "4", "5"])
     .rows("SELECT id FROM if_false ORDER BY id", ["1", "2", "5"])
+}
+
+fn boolean_condition_matches_words_in_any_case() -> Case {
+    let csv =
+        "{ format = 'csv', fields = ['id', 'gone'], key_from = 'value', delete_when.'value.gone' = true }";
+    let truths = [r#""True""#, r#""t""#, r#""YES""#, r#""y""#, "1.0"];
+    let others = [r#""FALSE""#, r#""F""#, r#""no""#, r#""N""#, r#""0.00""#, r#""yep""#, "1.5"];
+
+    Case::variants(
+        "CREATE TABLE {t} (id integer PRIMARY KEY, gone varchar(9))",
+        &[
+            ("if_true", "{ mode = 'upsert', delete_when.'value.gone' = true }"),
+            ("if_false", "{ mode = 'upsert', delete_when.'value.gone' = false }"),
+            ("if_text", "{ mode = 'upsert', delete_when.'value.gone' = ['true', '1'] }"),
+            ("of_csv", csv),
+        ],
+        &[],
+    )
+    .records(["if_true", "if_false", "if_text"].into_iter().flat_map(|topic| {
+        marked(&[&truths[..], &others].concat()).into_iter().map(move |record| record.at(topic, 0))
+    }))
+    .records([v("1, Yes\n2,1.00\n3,n").at("of_csv", 0)])
+    .rows("SELECT id FROM if_true ORDER BY id", ["6", "7", "8", "9", "10", "11", "12"])
+    .rows("SELECT id FROM if_false ORDER BY id", ["1", "2", "3", "4", "5", "11", "12"])
+    .rows("SELECT count(*) FROM if_text", ["12"])
+    .rows("SELECT id FROM of_csv", ["3"])
+}
+
+fn any_time_up_to_the_year_one_is_absent() -> Case {
+    let absent = [
+        r#""0000-12-31T19:03:58-04:56""#,
+        r#""-0001-11-30 00:00:00""#,
+        r#""0001-01-03""#,
+        r#""1/1/0001 12:00:00 AM""#,
+        r#""01.01.0001""#,
+    ];
+    let real = [r#""0002-01-01""#, r#""0001-77-01""#, r#""1.2.0001""#, r#""1900-01-02""#, "-2", "2932896"];
+
+    Case::variants(
+        "CREATE TABLE t (id integer PRIMARY KEY, gone timestamp)",
+        &[("t", GONE)],
+        &marked(&[&absent[..], &real].concat()),
+    )
+    .rows("SELECT id, gone FROM t ORDER BY id", ["1|null", "2|null", "3|null", "4|null", "5|null"])
+}
+
+fn marker_dates_and_minus_one_need_a_decision() -> Case {
+    let records = marked(&[
+        r#""1753-01-01T00:00:00""#,
+        r#""1900-01-01""#,
+        r#""1899-12-31T19:00:00-05:00""#,
+        r#""9999-12-31 23:59:59""#,
+        r#""+10000-01-01T00:59:59+01:00""#,
+        r#""infinity""#,
+        "-1",
+        r#""-1.0""#,
+        "253402300799000",
+        "-2208988800",
+        "-62135769600000",
+        "-719162",
+    ]);
+
+    Case::variants(
+        "CREATE TABLE t (id integer PRIMARY KEY); INSERT INTO t VALUES (1), (7)",
+        &[("t", GONE)],
+        &records,
+    )
+    .bad::<12>(std::array::from_fn(|offset| ("t", 0, offset as i64, "ambiguous", None)))
+    .advice(["value.gone is -1", "the date 1753-01-01", "the epoch number of 9999-12-31"])
+    .rows("SELECT count(*) FROM t", ["2"])
+}
+
+const LIVE: &str = "mode = 'upsert', delete = 'none', when.'value.gone'.exists = false";
+const TIMES: [&str; 3] = ["null", r#""0001-01-01T00:00:00""#, r#""2026-01-02T03:04:05""#];
+
+fn zero_time_meets_exists_false_if_nothing_else_writes_it() -> Case {
+    let earlier_skip = "{ mode = 'skip', when.'value.gone'.matches = '^[+-]?000[01]-' }";
+    Case::variants(
+        "CREATE TABLE {t} (id integer PRIMARY KEY, gone timestamp)",
+        &[
+            ("skipping", &format!("{{ {LIVE} }}, {{ mode = 'skip' }}")),
+            ("alone", &format!("{{ {LIVE} }}")),
+            ("hidden", &format!("{earlier_skip}, {{ {LIVE} }}, {{ mode = 'skip' }}")),
+        ],
+        &marked(&TIMES),
+    )
+    .bad([("alone", 0, 2, "unknown_record", None)])
+    .rows("SELECT id, gone FROM skipping ORDER BY id", ["1|null", "2|null"])
+    .rows("SELECT id, gone FROM alone ORDER BY id", ["1|null", "2|null"])
+    .rows("SELECT id FROM hidden", ["1"])
+}
+
+fn zero_time_stays_with_the_mapping_that_takes_it() -> Case {
+    let archive = "table = 'archive', mode = 'upsert', delete = 'none', when.'value.gone'.exists = true";
+    Case::variants(
+        "CREATE TABLE t (id integer PRIMARY KEY); CREATE TABLE archive (id integer PRIMARY KEY)",
+        &[("t", &format!("{{ {LIVE} }}, {{ {archive} }}, {{ mode = 'skip' }}"))],
+        &marked(&TIMES),
+    )
+    .rows("SELECT id FROM t", ["1"])
+    .rows("SELECT id FROM archive ORDER BY id", ["2", "3"])
+}
+
+fn zero_time_never_deletes_or_skips_by_its_absence() -> Case {
+    let skip = "{ mode = 'skip', when.'value.gone'.exists = false }, { mode = 'upsert', delete = 'none' }";
+    Case::variants(
+        "CREATE TABLE {t} (id integer PRIMARY KEY)",
+        &[("deleting", "{ mode = 'upsert', delete_when.'value.gone'.exists = false }"), ("skipping", skip)],
+        &marked(&TIMES),
+    )
+    .rows("SELECT id FROM deleting ORDER BY id", ["2", "3"])
+    .rows("SELECT id FROM skipping ORDER BY id", ["2", "3"])
 }

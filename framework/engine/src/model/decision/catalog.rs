@@ -392,7 +392,9 @@ decisions! {
         name: "placeholder",
         scope: Record,
         situation: "`exists = true` would delete a row or skip a record because of a value that may stand \
-            for none, such as 0, `false` or an empty string.",
+            for none: a blank, `[]`, 0, -1, `false`, the nil UUID, a proto3 default, `NULL`, `\\N`, or a time \
+            that is infinite, in the year 9999, or on the first day of 1753, 1900 or 1970. The epoch numbers \
+            of those days, of 9999-12-31 and of a zero time count too.",
         options: ["delete_when", "when"],
         answers: [
             "Test the value instead."
