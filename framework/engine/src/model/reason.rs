@@ -66,13 +66,16 @@ pub enum Reason {
     LoneTombstone,
     /// The record's headers are needed, but cannot be read. Such a record never becomes a dead letter.
     UnreadableHeaders,
+    /// The record is a CSV header that differs from the configured fields, so later records would fill the wrong
+    /// columns. Such a record never becomes a dead letter.
+    ChangedHeader,
     /// A handler rejected the record with a code of its own.
     Custom(RejectionCode),
 }
 
 impl Reason {
     /// All reasons except [`Reason::Custom`].
-    pub const ALL: [Self; 30] = [
+    pub const ALL: [Self; 31] = [
         Self::InvalidJson,
         Self::InvalidUtf8,
         Self::Tombstone,
@@ -103,12 +106,19 @@ impl Reason {
         Self::Ambiguous,
         Self::LoneTombstone,
         Self::UnreadableHeaders,
+        Self::ChangedHeader,
     ];
 
     /// Returns whether `on_bad_record = "skip"` drops a record with this reason. Otherwise, the record may be
     /// valid and only lacks a decision in the configuration, so it stops its partition.
     pub const fn is_skippable(self) -> bool {
-        !matches!(self, Self::UnreadField | Self::Ambiguous | Self::LoneTombstone | Self::UnreadableHeaders)
+        !self.always_stops() && !matches!(self, Self::UnreadField | Self::Ambiguous | Self::LoneTombstone)
+    }
+
+    /// Returns whether a record with this reason stops its partition under every policy.
+    #[doc(hidden)]
+    pub const fn always_stops(self) -> bool {
+        matches!(self, Self::UnreadableHeaders | Self::ChangedHeader)
     }
 
     /// Returns the general reason of which this one is a special case, or else this reason.
@@ -147,7 +157,8 @@ impl Reason {
             | Self::NoId
             | Self::UnknownSchema
             | Self::InvalidRecord
-            | Self::UnreadableHeaders => "decode",
+            | Self::UnreadableHeaders
+            | Self::ChangedHeader => "decode",
             Self::WrongType
             | Self::NotANumber
             | Self::NotATime
@@ -206,6 +217,7 @@ impl Reason {
             Self::Ambiguous => "ambiguous",
             Self::LoneTombstone => "lone_tombstone",
             Self::UnreadableHeaders => "unreadable_headers",
+            Self::ChangedHeader => "changed_header",
             Self::Custom(code) => code.as_str(),
         }
     }

@@ -3,20 +3,21 @@
 //! Invariant: an empty unquoted value is null, and `""` is an empty text. CSV libraries do not distinguish
 //! the two, and they silently repair wrong quotes.
 
+mod header;
 mod header_names;
 mod null_markers;
 mod sample;
 
 use std::borrow::Cow;
 
+use oncesink_engine::Reason;
 use serde::Deserialize;
 
+use self::header::{FieldOrder, IS_HEADER, changed_order};
 pub(crate) use self::header_names::HeaderNames;
 pub(crate) use self::sample::json_number;
 use super::error::RecordError;
-use super::json::Members;
 use super::json_writer::JsonWriter;
-use crate::value;
 use crate::value::Value;
 
 const LINE_ENDS: [char; 2] = ['\r', '\n'];
@@ -26,8 +27,6 @@ const BLANKS: [char; 2] = [' ', '\t'];
 const ESCAPED_NULL: &str = "\\N";
 
 type CsvLine<'t> = Vec<Option<Cow<'t, str>>>;
-
-const IS_HEADER: &str = "is a header; to skip it, set header = \"skip\"";
 
 /// The option `header`: what to do with a line that consists of the names in `fields`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -139,7 +138,8 @@ impl CsvFormat {
 
     /// Writes an object for one line, and an array for any other number of lines. If the configuration
     /// `skips` some records by their value, a header is written like any line; see
-    /// [`CsvFormat::refuse_header`]. A line may lack its last `optional` values.
+    /// [`CsvFormat::refuse_header`]. A line may lack its last `optional` values. A header gives the order of
+    /// the lines after it.
     ///
     /// With `marks_blank_lines`, a blank line that is not empty becomes `null` in the array, so that it keeps
     /// its index. If such a line is the whole text, `has_key_or_header` decides whether it is data.
@@ -166,6 +166,7 @@ impl CsvFormat {
         }
 
         let (mut separator, mut nth) = ("[", 0_usize);
+        let mut order: Option<FieldOrder> = None;
         loop {
             let marks = if marks_blank_lines { blank_lines } else { 0 };
             for _ in 0..marks {
@@ -178,21 +179,31 @@ impl CsvFormat {
             }
 
             nth += blank_lines + 1;
-            let line = self.line(&mut rest).and_then(|line| self.checked(line, skips, optional));
-            let line =
-                line.map_err(|why| RecordError::invalid_record(format_args!("row {nth} of the CSV {why}")))?;
+            let invalid = |why| RecordError::invalid_record(format_args!("row {nth} of the CSV {why}"));
+            let line = self.complete_line(&mut rest, optional).map_err(invalid)?;
             (blank_lines, rest) = self.count_blank_lines(rest);
-            match line {
-                Some(line) if nth == 1 && blank_lines == 0 && rest.is_empty() => {
-                    self.object(&line, out);
-                    return out.check();
+
+            if let Some(header) = self.header_order(&line) {
+                order = Some(header).filter(FieldOrder::is_changed);
+                match self.header {
+                    _ if order.is_some() && rest.is_empty() => return Err(changed_order()),
+                    CsvHeaderPolicy::Skip => continue,
+                    _ if !skips => return Err(invalid(IS_HEADER.to_owned())),
+                    _ => {}
                 }
-                Some(line) => {
-                    out.raw(std::mem::replace(&mut separator, ","));
-                    self.object(&line, out);
-                    out.check()?;
-                }
-                None => {}
+            }
+
+            let is_only_line = nth == 1 && blank_lines == 0 && rest.is_empty();
+            if !is_only_line {
+                out.raw(std::mem::replace(&mut separator, ","));
+            }
+            match &order {
+                None => object(self.fields.iter().zip(&line), out),
+                Some(order) => object(order.name_values(self, &line, optional).map_err(invalid)?, out),
+            }
+            out.check()?;
+            if is_only_line {
+                return Ok(());
             }
         }
         out.raw(if separator == "[" { "[]" } else { "]" });
@@ -200,22 +211,19 @@ impl CsvFormat {
     }
 
     /// Returns the values of a text that consists of one line.
-    pub(crate) fn only_line<'t>(&self, text: &'t str) -> Result<CsvLine<'t>, String> {
+    pub(crate) fn only_line<'t>(&self, text: &'t str) -> Result<CsvLine<'t>, RecordError> {
+        let invalid = |why: &str| RecordError::invalid_record(format_args!("the CSV {why}"));
         let mut rest = self.skip_empty_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
-        let line = self.line(&mut rest)?;
-        match self.checked(line, true, 0)? {
-            _ if !self.skip_empty_lines(rest).is_empty() => Err("has more than one line".to_owned()),
-            Some(line) if !self.is_header(&line)? => Ok(line),
-            _ => Err("is a header".to_owned()),
-        }
-    }
+        let line = self.complete_line(&mut rest, 0).map_err(|why| invalid(&why))?;
 
-    /// Rejects the object of a line if that line is a header.
-    pub(super) fn refuse_header(&self, object: &Members<'_>) -> Result<(), RecordError> {
-        let line: CsvLine<'_> = object.iter().map(|(_, raw)| value::text(raw).ok()).collect();
-        match self.is_header(&line) {
-            Ok(true) => Err(RecordError::invalid_record(format_args!("a row of the CSV {IS_HEADER}"))),
-            _ => Ok(()),
+        match self.header_order(&line) {
+            _ if !self.skip_empty_lines(rest).is_empty() => Err(invalid("has more than one line")),
+            Some(order) if order.is_changed() => Err(RecordError::new(
+                Reason::ChangedHeader,
+                "the CSV is a header whose order differs from that of the struct's fields",
+            )),
+            Some(_) => Err(invalid("is a header")),
+            None => Ok(line),
         }
     }
 
@@ -306,22 +314,13 @@ impl CsvFormat {
         }
     }
 
-    /// Returns `None` for a header that is skipped.
-    fn checked<'t>(
-        &self,
-        line: CsvLine<'t>,
-        skips: bool,
-        optional: usize,
-    ) -> Result<Option<CsvLine<'t>>, String> {
+    /// Reads a line that lacks at most `optional` values.
+    fn complete_line<'t>(&self, rest: &mut &'t str, optional: usize) -> Result<CsvLine<'t>, String> {
+        let line = self.line(rest)?;
         if line.len() < self.fields.len() {
             self.check_short_line(&line, optional)?;
         }
-
-        match (self.is_header(&line)?, self.header) {
-            (true, CsvHeaderPolicy::Skip) => Ok(None),
-            (true, CsvHeaderPolicy::Error) if !skips => Err(IS_HEADER.to_owned()),
-            _ => Ok(Some(line)),
-        }
+        Ok(line)
     }
 
     /// Rejects a line that lacks more than its last `optional` values.
@@ -351,38 +350,21 @@ impl CsvFormat {
         };
         Err(format!("has {found} of the {wanted} values listed in fields{advice}"))
     }
+}
 
-    /// Returns whether a line is a header. Text columns would otherwise store it as a row. A header in
-    /// another order is an error, because the columns would receive each other's values.
-    fn is_header(&self, line: &CsvLine<'_>) -> Result<bool, String> {
-        let is = |value: &Option<Cow<'_, str>>, name: &String| {
-            value.as_ref().is_some_and(|value| name.eq_ignore_ascii_case(value.trim()))
-        };
-        // A header from before the optional fields were added lacks their names.
-        let mut absent_names = self.fields.iter().filter(|name| !line.iter().any(|value| is(value, name)));
-        // A single value may be equal to the name of its field by chance.
-        if self.header == CsvHeaderPolicy::None
-            || (line.len() == 1 && self.header != CsvHeaderPolicy::Skip)
-            || absent_names.nth(self.fields.len().saturating_sub(line.len())).is_some()
-        {
-            return Ok(false);
-        }
-        if line.iter().zip(&self.fields).all(|(value, name)| is(value, name)) {
-            return Ok(true);
-        }
-        Err("is a header whose order differs from fields; list the fields in the header's order".to_owned())
+/// Writes the values of a line with their names.
+fn object<'l, 't: 'l>(
+    values: impl IntoIterator<Item = (&'l String, &'l Option<Cow<'t, str>>)>,
+    out: &mut JsonWriter<'_>,
+) {
+    out.raw("{");
+    for (name, value) in values {
+        out.value(Value::Text(name));
+        out.raw(":");
+        out.value(value.as_deref().map_or(Value::Null, Value::Text));
+        out.raw(",");
     }
-
-    fn object(&self, line: &CsvLine<'_>, out: &mut JsonWriter<'_>) {
-        out.raw("{");
-        for (name, value) in self.fields.iter().zip(line) {
-            out.value(Value::Text(name));
-            out.raw(":");
-            out.value(value.as_deref().map_or(Value::Null, Value::Text));
-            out.raw(",");
-        }
-        out.close("}");
-    }
+    out.close("}");
 }
 
 #[cfg(test)]
@@ -423,7 +405,7 @@ mod tests {
             ("1,\"a\\\"b\"", "after the closing quote of value 2"),
             ("1, \"a\"", "a space before the opening quote in value 2"),
             ("ID, Note\n1,a", "is a header; to skip it"),
-            ("note,id\na,1", "is a header whose order"),
+            ("note,id\na,1", "is a header; to skip it"),
         ] {
             let message = read(text, ",").unwrap_err();
             assert!(

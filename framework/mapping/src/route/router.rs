@@ -9,7 +9,6 @@
 
 use std::rc::Rc;
 
-use oncesink_engine::internal::Decision;
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::doubt::Doubt;
@@ -314,15 +313,8 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             return Ok(());
         }
 
-        // A CSV header that no skip mapping has caught must not be written as a row.
-        if let Some(text_decoder) = &self.configured_text_decoder
-            && let Some(value) = value
-            && self.matched.first().is_some_and(|first| topic.sections[*first].mapping().is_some())
-        {
-            text_decoder.refuse_header(value).map_err(reject)?;
-            if self.header_names.as_ref().is_some_and(|names| names.may_be_header(record, value, nth)) {
-                self.doubt.note(|| *reject(RecordError::undecided(Decision::CsvHeader, HeaderNames::ADVICE)));
-            }
+        if let Some((names, line)) = self.header_names.as_ref().zip(value) {
+            self.check_for_header(names, record, line, nth)?;
         }
 
         let (mut delete_count, mut inference, mut missed_by_truncate) = (0, Inference::None, Vec::new());
@@ -366,6 +358,39 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             }
         }
         on_value(&routed)
+    }
+
+    /// Keeps a CSV header from being written as a row, and from being dropped if it may change the order.
+    fn check_for_header(
+        &self,
+        names: &HeaderNames<'_>,
+        record: &Record<'b>,
+        line: &Document<'b>,
+        nth: Option<usize>,
+    ) -> RecordResult {
+        let topic = self.topic;
+        let first = self.matched.first().map(|first| &topic.sections[*first]);
+        let is_written = matches!(first, Some(TableRoute::Write(_)));
+        if is_written && let Some(text_decoder) = &self.configured_text_decoder {
+            text_decoder.refuse_header(line).map_err(|error| topic.reject(record, error))?;
+        }
+
+        // Only a skip with a condition can be meant for the header.
+        let is_skipped_on_purpose = matches!(first, Some(TableRoute::Skip(when)) if !when.is_empty());
+        if is_skipped_on_purpose
+            || !names.may_be_header(record, line, nth)
+            || !(is_written || names.has_misplaced_name(line))
+        {
+            return Ok(());
+        }
+
+        // A doubt would give way to another error of the line, which could then be skipped.
+        let bad = topic.reject(record, names.error(record));
+        if bad.reason.always_stops() {
+            return Err(bad);
+        }
+        self.doubt.note(|| *bad);
+        Ok(())
     }
 
     /// Returns whether a tombstone is [lone](super::tombstones), and some mapping must know that.

@@ -35,7 +35,8 @@ impl<'de> Deserializer<'de> for CsvDeserializer<'_, '_> {
     ) -> Result<V::Value, TypeError> {
         let names = fields.iter().map(|name| (*name).to_owned()).collect();
         let format = CsvFormat::new(names, Some(&self.delimiter.to_string())).map_err(invalid)?;
-        let line = format.only_line(self.text).map_err(|why| invalid(format!("the CSV {why}")))?;
+        let line =
+            format.only_line(self.text).map_err(|error| TypeError::new(error.reason, error.message))?;
         let values = line.iter().map(|text| {
             let value =
                 text.as_deref().map_or(Value::Null, |text| Value::Text(self.context.arena.keep(text)));

@@ -61,6 +61,7 @@ cases! {
         truncate_event on Postgres,
         decimal_in_base64 on Postgres,
         csv_header on Postgres,
+        csv_header_in_another_order on Postgres,
         fields_in_camel_case on Postgres,
         nested_fields on Postgres,
         time_as_a_number on Postgres,

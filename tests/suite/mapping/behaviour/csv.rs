@@ -4,6 +4,8 @@ use super::case::{Case, kv, v};
 
 cases!(
     a_header_never_becomes_a_row,
+    a_header_gives_the_order_within_its_record,
+    a_changed_header_of_its_own_always_stops,
     null_has_several_spellings,
     the_last_fields_can_be_optional,
     tabs_are_padding_beside_a_delimiter,
@@ -22,12 +24,66 @@ fn a_header_never_becomes_a_row() -> Case {
         ))
         .records([v("code,name\nA,Alma"), v("Code,Name\nB,Bosse"), v("code ,name \nB,Bosse")])
         .records(["Code, Name\nC,Cia\ncode,name\n", "CODE,NAME", "name,code\nDan,D"].map(|text| v(text).at("option", 0)))
-        .rows("SELECT * FROM t ORDER BY code", ["A|Alma", "C|Cia"])
-        .bad([
-            ("t", 0, 1, "invalid_record", None),
-            ("t", 0, 2, "invalid_record", None),
-            ("option", 0, 2, "invalid_record", None),
-        ])
+        .rows("SELECT * FROM t ORDER BY code", ["A|Alma", "C|Cia", "D|Dan"])
+        .bad([("t", 0, 1, "invalid_record", None), ("t", 0, 2, "invalid_record", None)])
+}
+
+fn a_header_gives_the_order_within_its_record() -> Case {
+    const CSV: &str = "format = 'csv', fields = ['id', 'name', 'note'], columns.note.optional = true";
+    Case::variants(
+        "CREATE TABLE {t} (id integer, name varchar(9), note varchar(9))",
+        &[
+            ("by_option", &format!("{{ {CSV}, header = 'skip' }}")),
+            ("by_mapping", &format!("{{ mode = 'skip', when.'value.id' = 'id' }}, {{ {CSV} }}")),
+        ],
+        &[
+            "note, NAME,id\nx,Ada,1\n\nid,name\n2,Bo\nname,id\nCy,3",
+            "4,Di,y",
+            "note,name,id\nz,Ed",
+            "name,id\nFay,6,z",
+        ]
+        .map(v),
+    )
+    .bad(
+        [("by_mapping", 2), ("by_mapping", 3), ("by_option", 2), ("by_option", 3)]
+            .map(|(topic, offset)| (topic, 0, offset, "invalid_record", None)),
+    )
+    .advice(["row 2 of the CSV has no value for the field \"id\"", "more values than the 2 in its header"])
+    .rows("SELECT * FROM by_option ORDER BY id", ["1|Ada|x", "2|Bo|null", "3|Cy|null", "4|Di|y"])
+    .rows("SELECT * FROM by_mapping ORDER BY id", ["1|Ada|x", "2|Bo|null", "3|Cy|null", "4|Di|y"])
+}
+
+fn a_changed_header_of_its_own_always_stops() -> Case {
+    const CSV: &str = "format = 'csv', fields = ['id', 'name', 'city']";
+    let filtered = format!("{{ {CSV}, when.'value.city' = 'Ulm' }}, {{ mode = 'skip' }}");
+    let records = [
+        "id,name,city",
+        "id,city,name",
+        "1,Ada,Ulm\nid,city,name\n",
+        "town,name,id\n,,",
+        "id,name,town",
+        "town,name,id\nUlm,Ada,1",
+    ];
+
+    Case::variants(
+        "CREATE TABLE {t} (id integer, name varchar(9), city varchar(9))",
+        &[("t", &format!("{{ {CSV} }}")), ("filtered", &filtered)],
+        &records.map(v),
+    )
+    .bad([
+        ("t", 0, 0, "invalid_record", None),
+        ("t", 0, 1, "changed_header", None),
+        ("t", 0, 2, "changed_header", None),
+        ("t", 0, 3, "changed_header", None),
+        ("t", 0, 4, "changed_header", None),
+        ("t", 0, 5, "not_a_number", Some("id")),
+        ("filtered", 0, 0, "invalid_record", None),
+        ("filtered", 0, 1, "changed_header", None),
+        ("filtered", 0, 2, "changed_header", None),
+        ("filtered", 0, 3, "changed_header", None),
+        ("filtered", 0, 5, "ambiguous", None),
+    ])
+    .rows("SELECT count(*) FROM t", ["0"])
 }
 
 fn null_has_several_spellings() -> Case {
@@ -58,7 +114,11 @@ fn the_last_fields_can_be_optional() -> Case {
             "SELECT t.*, grade FROM t JOIN u USING (id) ORDER BY id",
             ["1|a|null|null", "2|b|X|null", "3|c|Y|7"],
         )
-        .bad([1, 2, 3].map(|offset| ("t", 0, offset, "invalid_record", None)))
+        .bad([
+            ("t", 0, 1, "invalid_record", None),
+            ("t", 0, 2, "invalid_record", None),
+            ("t", 0, 3, "changed_header", None),
+        ])
 }
 
 fn tabs_are_padding_beside_a_delimiter() -> Case {

@@ -144,6 +144,7 @@ impl Part {
             OnBadRecord::DeadLetter if self.slice.unreadable_headers_at(bad.offset).is_some() => {
                 OnBadRecord::Stop
             }
+            _ if bad.reason.always_stops() => OnBadRecord::Stop,
             policy => policy,
         }
     }

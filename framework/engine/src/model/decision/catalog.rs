@@ -196,7 +196,9 @@ decisions! {
         name: "csv_header",
         scope: Record,
         situation: "At least half of the values in a CSV line are names in `fields`, so it may be a header \
-            that differs from that list.",
+            that differs from that list. If the line is a record of its own, the code is `changed_header` \
+            instead, which stops the partition under every policy. The same holds for the exact names in \
+            another order, if no line follows them in their record.",
         options: ["fields", "header"],
         answers: [
             "Put its names into `fields`, and set `header = \"skip\"`."

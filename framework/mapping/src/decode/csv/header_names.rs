@@ -5,11 +5,17 @@
 
 use std::cmp::Ordering;
 
-use oncesink_engine::Record;
+use oncesink_engine::internal::Decision;
+use oncesink_engine::{Reason, Record};
 
 use super::{CsvFormat, CsvHeaderPolicy};
 use crate::decode::document::Document;
+use crate::decode::error::RecordError;
 use crate::decode::json;
+
+const ADVICE: &str = "a CSV line may be a header, because at least half of its values are names in fields. If so, put \
+    its names into fields in its order, set header = \"skip\", and map the new names in columns. Only if it has the \
+    order of fields may a mapping with mode = \"skip\" drop it. If it is data, set header = \"none\"";
 
 /// The names in `fields`, sorted so that a value is found quickly.
 pub(crate) struct HeaderNames<'t> {
@@ -18,11 +24,6 @@ pub(crate) struct HeaderNames<'t> {
 }
 
 impl<'t> HeaderNames<'t> {
-    pub(crate) const ADVICE: &'static str = "a row of the CSV may be a header that differs from fields, because at \
-        least half of its values are names from that list. If it is a header, put its names into fields in \
-        its order, set header = \"skip\", and map the new names in columns. Only if its order is that of fields may a \
-        table mapping with mode = \"skip\" drop it instead. If the records have no header, set header = \"none\"";
-
     /// Returns `None` if the format has no header.
     pub(crate) fn new(format: &'t CsvFormat) -> Option<Self> {
         let mut sorted = Vec::from_iter(format.fields.iter().map(String::as_str));
@@ -50,6 +51,33 @@ impl<'t> HeaderNames<'t> {
         length > 1 && (has_several_names || self.is_first_line(record, nth))
     }
 
+    /// Returns whether a line has the name of one field as the value of another.
+    #[cold]
+    pub(crate) fn has_misplaced_name(&self, line: &Document<'_>) -> bool {
+        line.object().into_iter().flat_map(|object| object.fields()).any(|(name, field)| {
+            let text = field.value.as_text().unwrap_or_default().trim();
+            self.position(text).is_some() && !name.eq_ignore_ascii_case(text)
+        })
+    }
+
+    /// Returns the error for a record with a line that may be a header. If that is its only line, the header
+    /// describes the later records, so the record must not be set aside.
+    #[cold]
+    pub(crate) fn error(&self, record: &Record<'_>) -> RecordError {
+        let (_, mut rest) = self.skip_to_first_line(record);
+        let is_only_line =
+            self.format.line(&mut rest).is_ok() && self.format.skip_blank_lines(rest).is_empty();
+
+        let reason = if is_only_line { Reason::ChangedHeader } else { Decision::CsvHeader.reason() };
+        RecordError::new(reason, Decision::CsvHeader.label(ADVICE))
+    }
+
+    /// Returns the number of blank lines that begin a record, and the text after them.
+    fn skip_to_first_line<'r>(&self, record: &Record<'r>) -> (usize, &'r str) {
+        let text = json::utf8(record.value().unwrap_or_default()).unwrap_or_default();
+        self.format.count_blank_lines(text.strip_prefix('\u{feff}').unwrap_or(text))
+    }
+
     fn position(&self, text: &str) -> Option<usize> {
         self.sorted.binary_search_by(|name| compare(name, text)).ok()
     }
@@ -58,11 +86,10 @@ impl<'t> HeaderNames<'t> {
     #[cold]
     fn is_first_line(&self, record: &Record<'_>, nth: Option<usize>) -> bool {
         let format = self.format;
-        let text = json::utf8(record.value().unwrap_or_default()).unwrap_or_default();
-        let (blank_lines, mut rest) = format.count_blank_lines(text.strip_prefix('\u{feff}').unwrap_or(text));
+        let (blank_lines, mut rest) = self.skip_to_first_line(record);
 
         // `header = "skip"` has removed such a line before the others were counted.
-        let follows_header = format.line(&mut rest).is_ok_and(|first| format.is_header(&first) == Ok(true));
+        let follows_header = format.line(&mut rest).is_ok_and(|first| format.header_order(&first).is_some());
         !follows_header && nth.map_or(record.offset() == 0, |nth| nth == blank_lines)
     }
 }

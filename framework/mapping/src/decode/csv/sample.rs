@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use oncesink_engine::Record;
 
+use super::header::FieldOrder;
 use super::null_markers::MARKERS;
 use super::{BLANKS, CsvFormat, CsvHeaderPolicy, CsvLine, ESCAPED_NULL, LINE_ENDS};
 use crate::decode::arena::RecordArena;
@@ -16,7 +17,7 @@ use crate::value;
 
 const DELIMITERS: [char; 4] = [',', '|', ';', '\t'];
 
-#[derive(PartialEq)]
+#[derive(Clone, PartialEq)]
 pub(super) struct SampledValue<'t> {
     text: Option<Cow<'t, str>>,
     pub(super) is_quoted: bool,
@@ -81,7 +82,7 @@ impl CsvFormat {
                 format.take_names(&header);
             }
             format.header = CsvHeaderPolicy::Skip;
-            format.unlisted_header = (format.is_header(&header) == Ok(false)).then_some(header);
+            format.unlisted_header = format.header_order(&header).is_none().then_some(header);
         }
 
         // A word such as `NA` can be a real text, whatever the sample has.
@@ -197,16 +198,32 @@ impl CsvFormat {
         Some(lines)
     }
 
-    /// Returns the lines that have a value for each required field, except for headers.
+    /// Returns the lines that have a value for each required field, except for headers. Their values are in the
+    /// order of `fields`.
     pub(super) fn complete_lines<'t>(&self, records: &[Record<'t>]) -> Vec<SampledLine<'t>> {
         let required = self.fields.len() - Self::optional_values(std::iter::once(self));
-        let is_data = |line: &SampledLine<'t>| {
-            let texts: CsvLine<'_> = line.iter().map(|value| value.text.clone()).collect();
-            (required..=self.fields.len()).contains(&line.len())
-                && self.is_header(&texts) == Ok(false)
-                && self.unlisted_header.as_ref() != Some(&texts)
-        };
-        records.iter().filter_map(|record| self.sampled_lines(record)).flatten().filter(is_data).collect()
+
+        let mut complete = Vec::new();
+        for lines in records.iter().filter_map(|record| self.sampled_lines(record)) {
+            let mut order = None;
+            for mut line in lines {
+                let texts: CsvLine<'_> = line.iter().map(|value| value.text.clone()).collect();
+                if let Some(header) = self.header_order(&texts) {
+                    order = Some(header).filter(FieldOrder::is_changed);
+                    continue;
+                }
+                if let Some(order) = &order {
+                    let value = |field| line.get(order.position_of(field)?).cloned();
+                    line = (0..self.fields.len()).map_while(value).collect();
+                }
+
+                let is_unlisted_header = self.unlisted_header.as_ref() == Some(&texts);
+                if (required..=self.fields.len()).contains(&line.len()) && !is_unlisted_header {
+                    complete.push(line);
+                }
+            }
+        }
+        complete
     }
 
     /// Rewrites decoded rows, which have only strings, as the JSON from which column types can be chosen. The

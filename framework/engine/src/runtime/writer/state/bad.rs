@@ -135,15 +135,14 @@ impl WriterState {
             }
 
             match claimed.part.policy_for(&bad, self.policy) {
-                // Only unreadable headers keep a record from becoming a dead letter here.
+                _ if bad.reason.always_stops() => return self.stop_before(claimed, bad, effects),
+                // Only unreadable headers keep any other record from becoming a dead letter.
                 OnBadRecord::Stop
                     if claimed.part.policy_at(offset, self.policy) == OnBadRecord::DeadLetter =>
                 {
                     return self.stop_before(claimed, bad.with_unsaved_headers(), effects);
                 }
-                OnBadRecord::Stop
-                    if self.policy == OnBadRecord::Skip && bad.reason != Reason::UnreadableHeaders =>
-                {
+                OnBadRecord::Stop if self.policy == OnBadRecord::Skip => {
                     let message =
                         format!("{}. The record is not skipped, because it may be valid", bad.message);
                     return self.stop_before(claimed, BadRecord { message, ..bad }, effects);
