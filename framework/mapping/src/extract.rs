@@ -79,7 +79,9 @@ impl Selection {
         let values = self.values.iter().cloned().chain([(String::new(), ValueKind::Any)]);
         let (mut units, mut times) = (Vec::new(), Vec::new());
         for (name, kind) in values.clone() {
-            let options = section.columns.get_mut(&name).map(|options| &mut options.value);
+            let mut options = section.columns.get_mut(&name).map(|options| &mut options.value);
+            // No version has stored undecoded values in such a target.
+            options.iter_mut().for_each(|options| options.confirms_decoding = true);
             units.push(options.as_deref().and_then(TimeOutput::unit_of_numbers));
             times.push(options.and_then(|options| TimeOutput::take(options, kind)));
         }
@@ -398,12 +400,7 @@ impl<'b> ExtractedRow<'_, 'b> {
         let (raw, reading) = match converter.untyped(cell, self.row.arena) {
             Value::Json(raw) => (raw, converter.form.reading),
             Value::Formatted { json, reading, .. } => (json, reading),
-            Value::RawBytes(bytes) => match converter.form.reading {
-                reading @ Some(ValueInterpretation::Base64 | ValueInterpretation::Hex) => {
-                    (self.row.arena.print(&Value::Text(&String::from_utf8_lossy(bytes))), reading)
-                }
-                _ => return Ok(Extracted::Bytes(bytes.into())),
-            },
+            Value::RawBytes(bytes) => return Ok(Extracted::Bytes(bytes.into())),
             Value::Invalid(fault) => return Err(fault.clone()),
             Value::NonFinite(_) => return Err(no_non_finite()),
             _ => return Ok(Extracted::Null),

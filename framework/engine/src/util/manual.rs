@@ -47,6 +47,7 @@ sections! {
     CHANGING_THE_PRIMARY_KEY: "guides/changing-a-pipeline.md", Heading("Changing the primary key");
     ALTERNATIVE_PATHS: "guides/columns.md", Heading("Alternatives, constants and conversions");
     ROUNDING_NUMBERS: "guides/columns.md", Heading("Rounding numbers");
+    BINARY_DATA: "guides/columns.md", Heading("Binary data and UUIDs");
     EXCLUDING_FIELDS: "guides/columns.md", Heading("Excluding fields");
     COLLECTING_FIELDS: "guides/columns.md", Heading("Collecting fields");
     PARTLY_READ_OBJECTS: "guides/columns.md", Heading("Partly read objects");

@@ -30,6 +30,8 @@ pub(crate) struct ColumnOptions {
     pub(crate) constant: Option<String>,
     pub(crate) reading: Option<ValueInterpretation>,
     pub(crate) conversion: Option<ValueConversion>,
+    /// Whether `as` begins with `decoded-`, which confirms that the column has no undecoded values.
+    pub(crate) confirms_decoding: bool,
     /// The labels of the source's `enum` or `set`, in their order.
     pub(crate) labels: Vec<String>,
     /// Whether the value is added to the stored one.
@@ -81,6 +83,10 @@ impl ColumnOptions {
     }
 
     fn read_as(&mut self, name: &str) -> Result<(), String> {
+        let decoded = name.strip_prefix("decoded-").filter(|encoding| matches!(*encoding, "hex" | "base64"));
+        self.confirms_decoding = decoded.is_some();
+        let name = decoded.unwrap_or(name);
+
         self.reading =
             ValueInterpretation::ALL.iter().find(|(known, _)| *known == name).map(|(_, reading)| *reading);
         self.conversion = match name {
@@ -106,6 +112,8 @@ impl ColumnOptions {
         }
 
         let names = ValueInterpretation::ALL.iter().map(|(name, _)| *name).chain([
+            "decoded-base64",
+            "decoded-hex",
             "latin1",
             "bytes",
             "big-endian",

@@ -38,6 +38,7 @@ impl ColumnConverter {
     ) -> ConversionResult<'b> {
         let raw = arena.json(value);
         let declared = matches!(encoding, Encoding::Bytes).then_some(ValueInterpretation::Base64);
+        let declared = declared.filter(|_| !value.as_text().is_some_and(value::is_hyphenated_uuid));
 
         let bytes = match self.form.reading.or(declared) {
             None if self.reads_latin1() => latin1(&value::text(raw)?)?,
@@ -53,7 +54,7 @@ impl ColumnConverter {
     }
 
     #[inline(never)]
-    fn padded<'b>(&self, bytes: &[u8], arena: &'b RecordArena) -> Value<'b> {
+    pub(crate) fn padded<'b>(&self, bytes: &[u8], arena: &'b RecordArena) -> Value<'b> {
         let digits = 2 * usize::from(self.pad_to().unwrap_or(0));
         let json = arena.keep(&format!("\"{:0<digits$}\"", hex::encode(bytes)));
         Value::Formatted { json, reading: Some(ValueInterpretation::Hex), uses_zone: false }

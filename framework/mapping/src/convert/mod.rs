@@ -25,6 +25,7 @@ mod rules;
 mod time_array;
 mod times;
 pub(crate) mod timestamp_converter;
+mod uuids;
 
 use oncesink_engine::Reason;
 
@@ -203,7 +204,7 @@ impl ColumnConverter {
         conversion: Option<ValueConversion>,
     ) {
         (self.form.reading, self.conversion) = (reading, conversion);
-        self.is_idle &= conversion.is_none();
+        self.is_idle &= conversion.is_none() && (reading.is_none() || self.class != Class::Uuid);
         self.keeps_plain_values &= self.is_idle;
         self.takes_typed &= reading.is_none() && conversion.is_none();
     }
@@ -225,6 +226,12 @@ impl ColumnConverter {
     #[inline]
     pub(crate) fn is_number(&self) -> bool {
         matches!(self.class, Class::Integer | Class::Unsigned | Class::Decimal | Class::Float)
+    }
+
+    /// Returns whether the option `as` is `hex` or `base64`.
+    #[inline]
+    pub(crate) fn decodes_text(&self) -> bool {
+        matches!(self.form.reading, Some(ValueInterpretation::Hex | ValueInterpretation::Base64))
     }
 
     /// Returns whether the column holds dates or timestamps.

@@ -182,6 +182,9 @@ impl ColumnConverter {
             (Some(ValueConversion::Binary { .. }), encoding) => self.binary(value, encoding, arena),
             (Some(ValueConversion::Enum), _) => self.enum_label(arena.json(value), arena),
             (Some(ValueConversion::Set), _) => self.set_members(arena.json(value), arena),
+            (_, encoding) if self.class == Class::Uuid && self.decodes_text() => {
+                self.uuid_from_bytes(value, encoding, arena)
+            }
             _ if self.form.reading.is_some() => match self.unit_conflict(schema) {
                 Some(conflict) => conflict.convert(value, arena),
                 None => Ok(unchanged(value, arena)),
@@ -275,12 +278,9 @@ impl ColumnConverter {
             // The value is binary.
             (Encoding::Bytes | Encoding::Bits(_), Class::Bytes) => match value {
                 Value::Bytes(_) => value,
-                _ => Value::Formatted {
-                    json: raw(),
-                    reading: Some(ValueInterpretation::Base64),
-                    uses_zone: false,
-                },
+                _ => self.base64_unless_uuid(value, arena)?,
             },
+            (Encoding::Bytes, Class::Uuid) => self.uuid_from_bytes(value, encoding, arena)?,
             (Encoding::Bytes, class) if class != Class::Json => {
                 return Err(ConversionError::new(Reason::WrongType, "a binary value"));
             }

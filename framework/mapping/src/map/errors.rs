@@ -7,6 +7,7 @@ use super::mapping::Mapping;
 use super::projection::{UnmappedFields, paths};
 use crate::decode::BRANCH_FIELD;
 use crate::decode::error::RecordError;
+use crate::dialect::capability::Class;
 use crate::table::column::{Column, Table};
 use crate::value::ConversionError;
 
@@ -21,6 +22,16 @@ impl<T: Table> Mapping<T> {
     ) -> Box<BadRecord> {
         let Column { name, type_name, .. } = &self.table.columns()[index];
         let (field, table) = (names::field(name), self.table.display());
+        if fault.reason == Reason::Ambiguous && self.converters[index].class == Class::Bytes {
+            let message = format!(
+                "field {field} is a UUID, and column {table}.{name} is binary. To store its 16 bytes, set as = \"hex\" \
+                 in {}. If other rows have the swapped form, that would double them, so write UUID_TO_BIN(:{name}, 1) \
+                 with the option sql. To store its text, set as = \"utf8\"",
+                self.entry_name(index)
+            );
+            return Box::new(self.undecided(record, Decision::BinaryUuid, message, Some(index)));
+        }
+
         let mut message =
             format!("field {field}: {} does not fit column {table}.{name} {type_name}", fault.what);
         if self.takes_key_by_default(index) {

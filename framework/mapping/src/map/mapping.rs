@@ -191,6 +191,7 @@ impl<T: Table> Mapping<T> {
 
         mapping.choose_cut_columns()?;
         mapping.apply_value_options()?;
+        mapping.check_decoded_keys()?;
         mapping.choose_guessed_columns();
         mapping.choose_checked_numbers();
         mapping.takes_delete_key_from_before = mapping.tombstones == TombstonePolicy::Delete

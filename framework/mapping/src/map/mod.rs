@@ -23,6 +23,7 @@ pub(crate) mod messages;
 mod nulls;
 mod obstacles;
 pub(crate) mod projection;
+mod raw_bytes;
 pub(crate) mod row_fields;
 pub(crate) mod search_triggers;
 mod snapshot;

@@ -302,6 +302,8 @@ impl<T: Table> Mapping<T> {
             }
             (Some(ValueInterpretation::Base64 | ValueInterpretation::Hex | ValueInterpretation::Utf8), _)
                 if converter.detail.is_parsed => {}
+            (Some(ValueInterpretation::Base64 | ValueInterpretation::Hex), _)
+                if converter.class == Class::Uuid => {}
             _ if keys.join.is_some()
                 && (column.takes != AcceptedValueKind::Text || self.key.contains(&index)) =>
             {

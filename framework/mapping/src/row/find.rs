@@ -143,7 +143,7 @@ impl<'b> RowBuilder<'b> {
             }
             (Some(value), None) if takes == AcceptedValueKind::Bytes => {
                 let whole = if step.input.nth.is_none() { record.value() } else { None };
-                Some(converter.raw_bytes(whole.unwrap_or_else(|| value.node().raw.as_bytes()), arena))
+                Some(mapping.raw_cell(column, whole.unwrap_or_else(|| value.node().raw.as_bytes()), arena)?)
             }
             (Some(value), _) if mapping.outer_keys.contains(&column) => {
                 let object = value.object()?;
@@ -273,7 +273,7 @@ impl<'b> RowBuilder<'b> {
                     Err(fault) => return Ok(arena.invalid(fault)),
                 }
             }
-            AcceptedValueKind::Bytes => return Ok(converter.raw_bytes(bytes, arena)),
+            AcceptedValueKind::Bytes => return mapping.raw_cell(column, bytes, arena),
             AcceptedValueKind::Time
                 if converter.reads_digits_as_count() && Decimal::parse(json::utf8(bytes)?).is_some() =>
             {

@@ -48,8 +48,8 @@ pub enum AcceptedValueKind {
     Time,
     /// Text. An object or an array needs `as = "json-text"`.
     Text,
-    /// Binary data. A string needs `as = "base64"`, `"hex"` or `"utf8"`. Headers and whole record keys are
-    /// written unchanged.
+    /// Binary data. A string needs `as = "base64"`, `"hex"` or `"utf8"`. Without the first two, headers
+    /// and whole record keys are written unchanged.
     Bytes,
     /// JSON documents.
     Json,

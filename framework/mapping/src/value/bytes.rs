@@ -8,7 +8,7 @@ use base64::alphabet;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use oncesink_engine::Reason;
 
-use super::{ColumnReadOptions, ConversionError, ValueInterpretation, text};
+use super::{ColumnReadOptions, ConversionError, ValueInterpretation, text, uuid_of};
 
 /// A base64 configuration that accepts input with or without padding.
 const LENIENT: GeneralPurposeConfig =
@@ -24,8 +24,11 @@ pub fn bytes(raw: &str, form: &ColumnReadOptions) -> Result<Vec<u8>, ConversionE
     let text = text(raw)?;
     let read = match form.reading {
         Some(ValueInterpretation::Base64) => USUAL.decode(&*text).or_else(|_| URL.decode(&*text)).ok(),
-        Some(ValueInterpretation::Hex) => hex::decode(text.strip_prefix("\\x").unwrap_or(&text)).ok(),
+        Some(ValueInterpretation::Hex) => hex::decode(text.strip_prefix("\\x").unwrap_or(&text))
+            .ok()
+            .or_else(|| uuid_of(&text).map(Vec::from)),
         Some(ValueInterpretation::Utf8) => Some(text.into_owned().into_bytes()),
+        _ if is_hyphenated_uuid(&text) => return Err(uuid_for_bytes()),
         _ => {
             let what = "a string (set as = \"base64\", \"hex\", \"utf8\" or \"latin1\" to decode it)";
             return Err(ConversionError::new(Reason::WrongType, what));
@@ -35,6 +38,17 @@ pub fn bytes(raw: &str, form: &ColumnReadOptions) -> Result<Vec<u8>, ConversionE
         let name = form.reading.map_or("", ValueInterpretation::name);
         ConversionError::new(Reason::WrongType, format!("a string that is not valid {name}"))
     })
+}
+
+/// Returns whether a text is a UUID with its four hyphens. Such a text is also valid as URL-safe base64.
+#[inline]
+pub(crate) fn is_hyphenated_uuid(text: &str) -> bool {
+    text.len() == uuid::fmt::Hyphenated::LENGTH && uuid_of(text).is_some()
+}
+
+/// Returns the error for a UUID in a binary column without the option `as`. The mapping adds the answers.
+pub(crate) fn uuid_for_bytes() -> ConversionError {
+    ConversionError::new(Reason::Ambiguous, "a UUID")
 }
 
 #[cfg(test)]

@@ -32,6 +32,7 @@ pub use time::{DAY, Zone, cut, date, instant, time_of_day, time_with_offset, wal
 mod bytes;
 pub mod time_text;
 pub use bytes::bytes;
+pub(crate) use bytes::{is_hyphenated_uuid, uuid_for_bytes};
 mod sum;
 pub(crate) use sum::DecimalSum;
 pub(crate) mod array_literal;
@@ -88,7 +89,7 @@ pub enum ValueInterpretation {
     JsonText,
     /// `base64` decodes a string in the standard or the URL-safe alphabet, with or without padding.
     Base64,
-    /// `hex` decodes a string of hexadecimal digits.
+    /// `hex` decodes a string of hexadecimal digits, or a UUID.
     Hex,
     /// `utf8` stores the UTF-8 bytes of a string.
     Utf8,

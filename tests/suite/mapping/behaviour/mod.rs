@@ -55,6 +55,7 @@ macro_rules! cases {
 }
 
 mod absent;
+mod binary;
 mod binlog_keys;
 mod changed_keys;
 mod collected;

@@ -177,6 +177,40 @@ decisions! {
         manual: GUESSED_TYPES,
     }
 
+    BinaryUuid {
+        name: "binary_uuid",
+        scope: Record,
+        situation: "A binary column without `as` receives a UUID with hyphens. A header or a whole key counts \
+            only if its text is too long for the column.",
+        options: ["as", "sql"],
+        answers: [
+            "Set the column's `as = \"hex\"`."
+                => "The column gets the 16 bytes in the order of their digits.",
+            "Write the rows with `sql`, and `UUID_TO_BIN(:NAME, 1)` in it."
+                => "The column gets MySQL's swapped form, and so matches rows that have that form.",
+            "Set `as = \"utf8\"`."
+                => "The column gets the 36 characters.",
+        ],
+        manual: BINARY_DATA,
+    }
+
+    UndecodedBytes {
+        name: "undecoded_bytes",
+        scope: MappingOrRecord,
+        situation: "`as = \"hex\"` or `\"base64\"` decodes a header, a whole key or a whole value for a binary \
+            column. Either the bytes are not in that encoding, or the table may have undecoded keys. That is so \
+            for a key column that could also hold the undecoded text, for such a unique column under \
+            `insert-ignore`, and for a parameter of `sql`.",
+        options: ["as"],
+        answers: [
+            "Remove `as`."
+                => "The column gets the bytes as they are.",
+            "Set `as = \"decoded-hex\"` or `\"decoded-base64\"`."
+                => "The column gets the decoded bytes, which match no undecoded key. Other bytes are invalid.",
+        ],
+        manual: BINARY_DATA,
+    }
+
     ShiftedTime {
         name: "shifted_time",
         scope: MappingOrRecord,

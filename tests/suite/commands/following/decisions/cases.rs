@@ -130,6 +130,35 @@ pub(super) fn case(decision: Decision) -> Case {
             prints  {"table":"t","insert":{"zip":1067}}
         "#]),
 
+        Decision::BinaryUuid => (Setting::Mysql, r#"
+            table   id varbinary(36) PRIMARY KEY
+            record  - {"id":"7b1f0c52-3d4e-4a6b-9c8d-0e1f2a3b4c5d"}
+            provoke 4 $RUN
+        "#, &[r#"
+            mapping <<" in (columns\.\w+)>>.<<as = "hex">>
+            rows    hex(id) => 7B1F0C523D4E4A6B9C8D0E1F2A3B4C5D
+        "#, r#"
+            mapping sql = "INSERT INTO $T VALUES (<<UUID_TO_BIN\(.*?\)>>)"
+            rows    hex(id) => 4A6B3D4E7B1F0C529C8D0E1F2A3B4C5D
+        "#, r#"
+            mapping <<" in (columns\.\w+)>>.<<as = "utf8">>
+            rows    length(id) => 36
+        "#]),
+
+        Decision::UndecodedBytes => (Setting::Offline, r#"
+            table   id bytea PRIMARY KEY
+            mapping mode = "upsert"; delete = "none"; columns.id = { from = "header.id", as = "hex" }
+            line    {"headers":{"id":"00ff"},"value":{}}
+            provoke 2
+        "#, &[r#"
+            says    <<remove as>>
+            mapping columns.id = "header.id"
+            prints  {"table":"t","upsert":{"id":"\\x30306666"}}
+        "#, r#"
+            mapping columns.id = { from = "header.id", <<as = "decoded-hex">> }
+            prints  {"table":"t","upsert":{"id":"\\x00ff"}}
+        "#]),
+
         Decision::ShiftedTime => (Setting::Postgres, r#"
             table   id bigint, made timestamp DEFAULT now()
             sql     CREATE ROLE $T SUPERUSER LOGIN; ALTER ROLE $T SET timezone = 'Asia/Tokyo'
