@@ -140,15 +140,32 @@ impl<T: Table> Mapping<T> {
         let name = &self.table.columns()[column].name;
 
         let is_marked = if converter.class == Class::WallTime {
-            section.guessed_local_times.contains(name) && section.zone.is_none()
+            self.is_listed(column, &section.guessed_local_times) && section.zone.is_none()
         } else {
-            converter.is_number() && section.guessed_numbers.contains(name)
+            converter.is_number() && self.is_listed(column, &section.guessed_numbers)
         };
         let has_as = converter.conversion.is_some() || converter.form.reading.is_some();
         let has_round = converter.rounds
             || section.columns.get(name).is_some_and(|entry| entry.value.round == Some(true));
 
         is_marked && !has_as && !has_round
+    }
+
+    /// Returns whether a list of guesses has the name of a column. A name that no filled column has, as after a rename,
+    /// stands for the field after which `init` has named the column.
+    fn is_listed(&self, column: usize, guesses: &[String]) -> bool {
+        let columns = self.table.columns();
+        let field = |source: &ColumnSource| match source {
+            ColumnSource::Key(path) => Some(path.join("_")),
+            _ => self.place_of(source).map(|(_, path)| path.join("_")),
+        };
+        let fields =
+            Vec::from_iter(self.sources[column].iter().flat_map(ColumnSource::each).filter_map(field));
+
+        guesses.iter().any(|name| match columns.iter().position(|other| other.name == *name) {
+            Some(named) if self.sources[named].is_some() => named == column,
+            _ => fields.iter().any(|field| self.section.naming.matches(field, name)),
+        })
     }
 
     /// Returns the cause and the remedies for a value that contradicts a guess.

@@ -2,6 +2,7 @@
 
 use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::Record;
+use oncesink_test_support::postgres::Schema as Postgres;
 use serde_json::{Value, json};
 
 use super::{GeneratedPipeline, RUN};
@@ -16,6 +17,8 @@ on_all!(
     #[slow_on(postgres, mysql)]
     a_csv_field_is_added_without_a_stop,
     the_notes_about_strings_lead_to_times_and_numbers,
+    #[slow_on(postgres, mysql)]
+    an_odd_value_leaves_the_ordinary_ones_as_they_are,
 );
 
 impl<H: TestDatabase> GeneratedPipeline<H> {
@@ -200,4 +203,39 @@ async fn a_blank_csv_record_with_a_key_or_a_header_is_bad() {
 
         pipeline.folder.assert_output(RUN, 4, "the CSV is empty").await;
     }
+}
+
+async fn an_odd_value_leaves_the_ordinary_ones_as_they_are<H: TestDatabase>() {
+    let sample = [
+        r#"{"total":19.5,"n":1,"zip":12345,"city":"Oslo","doc":"a"}"#,
+        r#"{"total":"100.25","n":"2","zip":"02134","city":7,"doc":[1]}"#,
+    ];
+    let pipeline = GeneratedPipeline::<H>::with_sample(1, &sample).await;
+    let notes = pipeline.create_with_notes().await;
+    assert!(matches!(&notes[..], [note] if note.starts_with("column doc holds JSON")), "{notes:?}");
+    assert!(pipeline.folder.read("oncesink.toml").contains(r#"guessed_numbers = ["total", "n"]"#));
+
+    pipeline.folder.assert_output(&format!("{RUN} && oncesink verify"), 0, "").await;
+    assert_eq!(pipeline.rows_where("total < 20 AND n + 1 = 2 AND zip = '12345' AND city = 'Oslo'").await, 1);
+    assert_eq!(pipeline.rows_where("total > 20 AND n + 1 = 3 AND zip = '02134' AND city = '7'").await, 1);
+}
+
+#[tokio::test]
+async fn a_null_character_leaves_its_column_plain_text() {
+    let schema = r#"{"type":"struct","fields":[{"field":"s","type":"string"},
+        {"field":"tags","type":"array","items":{"type":"string"}}]}"#;
+    let sample = ["Oslo", r"Ber\u0000gen"].map(|text| {
+        format!(r#"{{"schema":{schema},"payload":{{"s":"{text}","tags":["{text}"],"plain":"{text}"}}}}"#)
+    });
+    let pipeline = GeneratedPipeline::<Postgres>::with_sample(1, &[&sample[0], &sample[1]]).await;
+    let notes = pipeline.create_with_notes().await;
+    pipeline.folder.assert_output(RUN, 4, "U+0000").await;
+
+    let notes =
+        Vec::from_iter(notes.iter().filter(|note| note.contains("cannot store the character U+0000")));
+    assert_eq!(notes.len(), 3, "{notes:?}");
+    pipeline.add_option(notes[0].split_once(", add ").unwrap().1.trim_end_matches(" to the mapping"));
+
+    pipeline.folder.assert_output(RUN, 0, "").await;
+    assert_eq!(pipeline.rows_where("s IN ('Oslo', 'Bergen') AND tags[1] = s AND plain = s").await, 2);
 }

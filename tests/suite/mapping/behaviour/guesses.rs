@@ -6,6 +6,7 @@ cases!(
     null_that_hides_a_later_path_needs_a_decision,
     optional_decides_what_an_update_does_to_collected_fields,
     own_soft_delete_value_is_bad_only_if_it_differs,
+    guess_follows_the_field_of_a_renamed_column,
     own_deletion_time_is_bad_unless_it_is_a_placeholder,
 );
 
@@ -80,4 +81,18 @@ fn own_deletion_time_is_bad_unless_it_is_a_placeholder() -> Case {
     )
     .bad([("t", 0, 0, "ambiguous", Some("gone_at"))])
     .rows("SELECT id FROM t WHERE gone_at IS NULL", ["2"])
+}
+
+fn guess_follows_the_field_of_a_renamed_column() -> Case {
+    let variants = [
+        ("renamed", "{ guessed_numbers = ['zip'], columns.postal = 'value.zip' }"),
+        ("nested", "{ guessed_numbers = ['to_zip'], columns.postal = 'value.to.zip' }"),
+        ("beside", "{ guessed_numbers = ['code'], columns.postal = 'value.code' }"),
+    ];
+    Case::variants("CREATE TABLE {t} (postal integer, code varchar(9))", &variants, &[])
+        .records([r#"{"zip":"02134"}"#, r#"{"zip":"12345"}"#].map(|value| v(value).at("renamed", 0)))
+        .records([v(r#"{"to":{"zip":"02134"}}"#).at("nested", 0), v(r#"{"code":"02134"}"#).at("beside", 0)])
+        .bad(["renamed", "nested"].map(|topic| (topic, 0, 0, "ambiguous", Some("postal"))))
+        .rows("SELECT postal FROM renamed", ["12345"])
+        .rows("SELECT postal, code FROM beside", ["2134|02134"])
 }

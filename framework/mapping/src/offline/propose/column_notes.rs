@@ -25,6 +25,9 @@ impl<T> ProposalBuilder<'_, '_, T> {
         }
 
         self.add_epoch_notes(new_table);
+        if new_table.is_some() {
+            self.add_odd_value_notes();
+        }
 
         let earlier_notes = self.notes.len();
         self.add_time_format_notes();
@@ -37,6 +40,23 @@ impl<T> ProposalBuilder<'_, '_, T> {
         }
         if self.notes.len() > earlier_notes {
             self.notes.push(CHANGING_A_TYPE.to_owned());
+        }
+    }
+
+    fn add_odd_value_notes(&mut self) {
+        for column in &self.columns {
+            let key = toml_key(&column.name);
+            if column.rejects_null_characters {
+                self.notes.push(format!(
+                    "column {key} cannot store the character U+0000, so a sampled record that has it is bad. To \
+                     store such texts without it, add null_characters = \"remove\" to the mapping"
+                ));
+            }
+            if column.quotes_strings {
+                self.notes.push(format!(
+                    "column {key} holds JSON, because its field is not always a string. Its strings keep their quotes"
+                ));
+            }
         }
     }
 

@@ -108,6 +108,10 @@ struct ProposedColumn {
     is_guessed: bool,
     /// Whether the type is a JSON type that can change the doubles in the column's values.
     may_change_doubles: bool,
+    /// Whether a sampled text has U+0000, which the type cannot hold.
+    rejects_null_characters: bool,
+    /// Whether the type is JSON, which stores the sampled strings with their quotes.
+    quotes_strings: bool,
     /// See [`hints::epoch_unit`].
     epoch_unit: Option<(i64, &'static str)>,
     string_content: Option<StringContent>,
@@ -378,6 +382,12 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
             let may_change_doubles =
                 types::may_change_doubles(self.table_factory.dialect, of, is_array, field);
 
+            let type_name = of.column_name(is_array, self.table_factory.dialect);
+            let rejects_null_characters =
+                types::rejects_null_characters(self.table_factory, &type_name, field, writer);
+            let quotes_strings = matches!(of, ColumnType::Json | ColumnType::JsonText)
+                && field.present().any(|node| node.schema.is_none() && node.raw.starts_with('"'));
+
             // Without `optional`, `check` would mistake a rare field for a misspelled one.
             let is_rare = from.is_some() && field.present().count() < rows.len();
             // `create` flattens every struct of a schema, unless its column has an entry in `columns`.
@@ -393,6 +403,8 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 is_type_unknown,
                 is_guessed,
                 may_change_doubles,
+                rejects_null_characters,
+                quotes_strings,
                 epoch_unit,
                 string_content,
             });
@@ -526,6 +538,8 @@ impl ProposedColumn {
             is_type_unknown: false,
             is_guessed: false,
             may_change_doubles: false,
+            rejects_null_characters: false,
+            quotes_strings: false,
             epoch_unit: None,
             string_content: None,
         }

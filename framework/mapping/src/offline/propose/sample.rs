@@ -8,7 +8,7 @@ use oncesink_engine::{Record, command_hints};
 use crate::config::naming::suggests_identifier;
 use crate::decode::arena::RecordArena;
 use crate::decode::change_tools::change_tool;
-use crate::decode::csv::CsvFormat;
+use crate::decode::csv::{CsvFormat, json_number};
 use crate::decode::debezium::{ChangeEvent, SourceDatabase, is_unavailable, source_database};
 use crate::decode::document::{Document, DocumentDecoder, JsonNode};
 use crate::decode::error::RecordError;
@@ -17,6 +17,7 @@ use crate::decode::key::RecordKey;
 use crate::decode::may_be_envelope;
 use crate::decode::text::{TextDecoder, TextFormat};
 use crate::decode::unsupported::{explain_binary, is_glue_frame, may_need_schema_file};
+use crate::value::Value;
 
 /// The rows, keys and format of a sample of records from one topic.
 #[derive(Default)]
@@ -260,6 +261,19 @@ impl<'b> SampledField<'b> {
     /// Returns the values other than nulls and Debezium's placeholders for unavailable values.
     pub(super) fn present(&self) -> impl Iterator<Item = &JsonNode<'b>> {
         self.values.iter().filter(|node| node.raw != "null" && !is_unavailable(node.raw))
+    }
+
+    /// Returns the values without their quotes, if they are all numbers without a schema and some have no quotes.
+    /// A code such as `"007"` is no number.
+    pub(super) fn numbers(&self) -> Option<Vec<&'b str>> {
+        let number =
+            |node: &JsonNode<'b>| match node.raw.strip_prefix('"').and_then(|raw| raw.strip_suffix('"')) {
+                _ if node.schema.is_some() => None,
+                Some(text) => json_number(text).map(|_| text),
+                None => Value::Json(node.raw).is_number().then_some(node.raw),
+            };
+        let has_unquoted = self.present().any(|node| !node.raw.starts_with('"'));
+        self.present().map(number).collect::<Option<_>>().filter(|_| has_unquoted)
     }
 }
 

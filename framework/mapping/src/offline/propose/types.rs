@@ -1,10 +1,13 @@
 //! Chooses the type of a column from a sample, for both `init` and `preview --ddl`.
 //!
 //! Invariant: a field gets the type that `create` gives it, unless its schemas disagree or a sampled value
-//! does not fit. Otherwise the type holds each value whole. A string never becomes a number. A number
-//! becomes a float only if a schema says so, or if `guessed_numbers` guards its column.
+//! does not fit. Otherwise the type holds each value whole, except for characters that text cannot hold. A string
+//! becomes a number only beside numbers. A number becomes a float only if a schema says so, or if
+//! `guessed_numbers` guards its column.
 
 use std::collections::HashSet;
+
+use oncesink_engine::Reason;
 
 use super::sample::SampledField;
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
@@ -13,9 +16,10 @@ use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
 use crate::decode::schema::{Encoding, LogicalType, Schema};
 use crate::dialect::SqlDialect;
+use crate::dialect::capability::Class;
 use crate::dialect::types::ColumnType;
 use crate::table::column::Table;
-use crate::value::{self, ColumnReadOptions, EpochUnit};
+use crate::value::{self, ColumnReadOptions, ConversionError, EpochUnit};
 
 /// The type that is proposed for a column.
 pub(super) struct ProposedType {
@@ -113,8 +117,10 @@ pub(super) fn choose_marked<T: Table>(
 ) -> ProposedType {
     let chosen = choose(table_factory, field, writer);
     let suits_double = chosen.of == ColumnType::Text
-        && field.present().any(|node| by_value(node.raw) == ColumnType::WideDecimal)
-        && field.present().all(|node| node.schema.is_none() && value::double_keeps_digits(node.raw))
+        && field.numbers().is_some_and(|numbers| {
+            numbers.iter().any(|number| by_value(number) == ColumnType::WideDecimal)
+                && numbers.iter().all(|number| value::double_keeps_digits(number))
+        })
         && takes_all(table_factory, &ColumnType::Double.name(table_factory.dialect), field, writer);
 
     if suits_double { ProposedType { of: ColumnType::Double, ..chosen } } else { chosen }
@@ -168,13 +174,23 @@ fn widen<T: Table>(
 ) -> (ColumnType, Option<String>) {
     let dialect = table_factory.dialect;
     let declared = field.values.iter().filter_map(|node| by_schema(node, writer));
-    let seen =
-        field.present().filter(|node| by_schema(node, writer).is_none()).map(|node| by_value(node.raw));
-    let Some(wanted) = declared.chain(seen).reduce(common_type) else {
+    let seen = field.numbers().unwrap_or_else(|| {
+        field.present().filter(|node| by_schema(node, writer).is_none()).map(|node| node.raw).collect()
+    });
+    let types = Vec::from_iter(declared.chain(seen.into_iter().map(by_value)));
+    let Some(mut wanted) = types.iter().copied().reduce(common_type) else {
         // A JSON column would accept any later value, but would store strings with their quotes.
         return (ColumnType::Text, Some("null in every record that was read".to_owned()));
     };
     let fits = |candidate: &ColumnType| takes_all(table_factory, &candidate.name(dialect), field, writer);
+
+    // For the sake of one number, JSON would put quotes around every string.
+    let has_strings = field.present().any(|node| node.raw.starts_with('"'));
+    let is_document = |of: &ColumnType| matches!(of, ColumnType::Json | ColumnType::JsonText);
+    if is_document(&wanted) && !types.iter().any(is_document) && has_strings && fits(&ColumnType::Text) {
+        wanted = ColumnType::Text;
+    }
+
     let chosen = wanted.wider(dialect).iter().copied().find(fits).unwrap_or(ColumnType::JsonText);
     let remark = match chosen {
         ColumnType::JsonText => Some("JSON, stored unchanged".to_owned()),
@@ -185,8 +201,7 @@ fn widen<T: Table>(
     (chosen, remark)
 }
 
-/// Returns a type that holds the values of both types. It is JSON for unrelated types, because text would not
-/// distinguish 1 from "1".
+/// Returns a type that holds the values of both types. It is JSON for unrelated types.
 fn common_type(one: ColumnType, other: ColumnType) -> ColumnType {
     use ColumnType::{Date, Decimal, Double, Instant, Integer, Json, LocalTimestamp, Text, Time};
     match (one.min(other), one.max(other)) {
@@ -265,12 +280,36 @@ fn time(raw: &str) -> Option<ColumnType> {
     }
 }
 
+/// Returns whether a type takes every sampled value. A character that text cannot hold does not count, because
+/// the only type that holds it would store all other strings with their quotes.
 pub(super) fn takes_all<T: Table>(
     table_factory: &TableFactory<T>,
     type_name: &str,
     field: &SampledField<'_>,
     writer: ValueProducerKind<'_, '_>,
 ) -> bool {
+    tolerated_faults(table_factory, type_name, field, writer).is_some()
+}
+
+/// Returns whether a type takes every sampled value, except for some that have the character U+0000.
+pub(super) fn rejects_null_characters<T: Table>(
+    table_factory: &TableFactory<T>,
+    type_name: &str,
+    field: &SampledField<'_>,
+    writer: ValueProducerKind<'_, '_>,
+) -> bool {
+    field.present().any(|node| node.raw.contains("\\u0000"))
+        && tolerated_faults(table_factory, type_name, field, writer)
+            .is_some_and(|reasons| reasons.contains(&Reason::NullCharacter))
+}
+
+/// Returns why a type rejects the characters of some sampled values, or `None` if a value has another fault.
+fn tolerated_faults<T: Table>(
+    table_factory: &TableFactory<T>,
+    type_name: &str,
+    field: &SampledField<'_>,
+    writer: ValueProducerKind<'_, '_>,
+) -> Option<Vec<Reason>> {
     let table = table_factory.table_with_column(type_name);
     let converter = ColumnConverter::new(&table, 0, ColumnReadOptions::default(), None);
     let arena = RecordArena::default();
@@ -280,8 +319,17 @@ pub(super) fn takes_all<T: Table>(
             ConversionContext { source: ValueProducerKind::Debezium(None), arena: &arena }
         }
     };
-    field.present().all(|node| {
-        let value = converter.convert(&(*node).into(), context);
-        !value.is_null() && converter.encode(&table, 0, &value, &arena, &mut Vec::new()).is_ok()
-    })
+
+    // An unpaired surrogate is invalid JSON.
+    let is_tolerated = |fault: &ConversionError| {
+        converter.class == Class::Text && matches!(fault.reason, Reason::NullCharacter | Reason::InvalidJson)
+    };
+    let mut reasons = Vec::new();
+    for node in field.present() {
+        let value = Some(converter.convert(&(*node).into(), context)).filter(|value| !value.is_null())?;
+        if let Err(fault) = converter.encode(&table, 0, &value, &arena, &mut Vec::new()) {
+            reasons.push(is_tolerated(&fault).then_some(fault.reason)?);
+        }
+    }
+    Some(reasons)
 }
