@@ -15,7 +15,7 @@ use super::times::java_zone;
 const URL: &str = "connection.url";
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'_').remove(b'-').remove(b'.');
 /// Parameters that only tune Java's drivers.
-const TUNING: [&str; 24] = [
+const TUNING: [&str; 28] = [
     "allowMultiQueries",
     "allowPublicKeyRetrieval",
     "ApplicationName",
@@ -37,6 +37,10 @@ const TUNING: [&str; 24] = [
     "stringtype",
     "targetServerType",
     "tcpKeepAlive",
+    "tinyInt1isBit",
+    "useAffectedRows",
+    "useCursorFetch",
+    "useLegacyDatetimeCode",
     "useServerPrepStmts",
     "useUnicode",
     "zeroDateTimeBehavior",

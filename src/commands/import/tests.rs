@@ -186,7 +186,8 @@ fn settings_are_translated_and_secrets_are_not_printed() {
             "postgres://u@db/shop?sslmode=verify-full\"",
         ),
         (
-            "connection.url=jdbc:mysql://db/shop?user=u&useSSL=true&verifyServerCertificate=true&useUnicode=true",
+            "connection.url=jdbc:mysql://db/shop?user=u&useSSL=true&verifyServerCertificate=true&useUnicode=true\
+             &tinyInt1isBit=false&useLegacyDatetimeCode=false&useCursorFetch=true&useAffectedRows=true",
             "mysql://u@db/shop?ssl-mode=VERIFY_CA\"",
         ),
         ("connection.url=jdbc:mariadb://db/shop?user=u&sslMode=verify-full", "ssl-mode=VERIFY_IDENTITY"),

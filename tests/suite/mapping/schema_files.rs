@@ -135,3 +135,31 @@ async fn a_schema_that_cannot_be_used_is_a_configuration_error() {
         assert!(output.contains("conf/oncesink.toml:4: sinks.orders."), "{output}");
     }
 }
+
+#[tokio::test]
+async fn a_protobuf_enum_gives_a_numeric_column_its_number() {
+    let folder = crate::harness::Folder::new();
+    let proto = "syntax = 'proto3'; enum Kind { NONE = 0; DAY = 1; WEEK = 7; } \
+                 message Order { Kind kind = 1; repeated Kind earlier = 2; }";
+    let config = "kafka.brokers = 'localhost:9092'
+        [sinks.t]
+        topics = ['t']
+        target = { kind = 'postgres', url = 'postgres://app@localhost/shop' }
+        value_schema = { file = 'o.proto', message = 'Order' }
+        table.columns.label = 'value.kind'";
+    folder.write("o.proto", proto).write("oncesink.toml", config);
+    folder.write("oncesink.sql", "CREATE TABLE t (kind smallint, label text, earlier integer[]);");
+    folder.write(
+        "records",
+        ["080712020109", "0809", "120100"].map(|hex| format!("{{\"value_hex\":\"{hex}\"}}\n")).concat(),
+    );
+
+    let expected = [
+        r#"{"table":"t","insert":{"kind":7,"label":"WEEK","earlier":[1,9]}}"#,
+        r#"{"table":"t","insert":{"kind":9,"label":"9","earlier":[]}}"#,
+        r#"{"table":"t","insert":{"kind":0,"label":"NONE","earlier":[0]}}"#,
+    ];
+    folder
+        .assert_output("oncesink test --records records --whole --topic t --print", 0, &expected.join("\n"))
+        .await;
+}

@@ -1,8 +1,8 @@
 //! Field paths, which address a part of a record: `value.customer.id`, `key.id`, `header.trace`, `topic`,
 //! `partition`, `offset` or `timestamp`.
 //!
-//! A name that contains a dot is quoted, as in `value."customer.id"`. A path can descend into objects, but
-//! not into arrays.
+//! A name that contains a dot is quoted, as in `value."customer.id"`. In an array, a number selects an
+//! element, as in `value.tags.0`.
 
 use std::fmt;
 
@@ -88,6 +88,11 @@ impl fmt::Display for Path {
     }
 }
 
+/// Returns the position that a segment of a field path selects in an array. The first one is 0.
+pub fn element_index(name: &str) -> Option<usize> {
+    matches!(name.as_bytes(), [b'0'] | [b'1'..=b'9', ..]).then(|| name.parse().ok())?
+}
+
 /// One segment of a field path.
 struct PathSegment<'t> {
     text: &'t str,
@@ -101,16 +106,17 @@ impl PathSegment<'_> {
     }
 }
 
-/// Returns the error for a path with an array index, which would otherwise be treated as a field name and
+/// Returns the error for a path with brackets, which would otherwise be treated as a field name and
 /// never found.
 fn array_index_error(text: &str, first: &str, names: &[String], index: Option<usize>) -> String {
     let name = index.and_then(|index| names.get(index)).map_or("", String::as_str);
     let array: Vec<&str> = names.iter().take(index.unwrap_or(0)).map(String::as_str).collect();
-    let array = [&[first], array.as_slice(), &[name.split('[').next().unwrap_or_default()]].concat();
+    let array =
+        [&[first], array.as_slice(), &[name.split('[').next().unwrap_or_default()]].concat().join(".");
     format!(
-        "{text}: a field path cannot index into an array. {:?} maps the whole array to a JSON column. If \
-         the field is really named {name}, put it in double quotes and the path in single quotes: '{}'",
-        array.join("."),
+        "{text}: a field path has no brackets. Write \"{array}.0\" for the first element of an array, or \"{array}\" \
+         for all of it. If the field is really named {name}, put it in double quotes and the path in single \
+         quotes: '{}'",
         text.replacen(name, &format!("\"{name}\""), 1)
     )
 }
@@ -163,11 +169,11 @@ mod tests {
     }
 
     #[test]
-    fn array_index_is_rejected_unless_it_is_part_of_a_quoted_name() {
+    fn brackets_are_rejected_unless_they_are_part_of_a_quoted_name() {
         for (text, array) in [("value.lines[0].qty", "\"value.lines\""), ("key.a.tags[*]", "\"key.a.tags\"")]
         {
             let refusal = Path::parse(text).unwrap_err();
-            assert!(refusal.contains("cannot index into an array") && refusal.contains(array), "{refusal}");
+            assert!(refusal.contains("has no brackets") && refusal.contains(array), "{refusal}");
         }
         assert!(Path::parse("value.lines[0].qty").unwrap_err().ends_with(r#"'value."lines[0]".qty'"#));
         let quoted = Path::parse("value.\"lines[0]\".qty");

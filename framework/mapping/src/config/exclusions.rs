@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use oncesink_engine::internal::path::Path;
+use oncesink_engine::internal::path::{Path, element_index};
 
 use super::FieldPath;
 use super::naming::FieldNaming;
@@ -109,8 +109,10 @@ impl Exclusions {
             if !has_root || (is_debezium && !EVENT_FIELDS.contains(&path[0].as_str())) {
                 exclusions.add(entry, Root::Row, &path, has_root);
             }
-            if let Some(in_row @ [_, ..]) = path.strip_prefix(rows.as_slice()) {
-                exclusions.add(entry, Root::Row, in_row, has_root);
+            for rows in without_positions(&rows) {
+                if let Some(in_row @ [_, ..]) = path.strip_prefix(rows.as_slice()) {
+                    exclusions.add(entry, Root::Row, in_row, has_root);
+                }
             }
         }
 
@@ -205,6 +207,16 @@ impl Exclusions {
             is_above: rest.is_some_and(|rest| rest.starts_with(separator)),
         }
     }
+}
+
+/// Returns a path, and each path that lacks some of its positions in arrays.
+pub(crate) fn without_positions<S: AsRef<str> + Clone>(path: &[S]) -> Vec<Vec<S>> {
+    let mut paths = vec![path.to_vec()];
+    for nth in (1..path.len()).rev().filter(|nth| element_index(path[*nth].as_ref()).is_some()) {
+        let shorter = Vec::from_iter(paths.iter().map(|path| [&path[..nth], &path[nth + 1..]].concat()));
+        paths.extend(shorter);
+    }
+    paths
 }
 
 fn compare(path: &[Cow<'_, str>], excluded: &[String]) -> Exclusion {

@@ -116,7 +116,7 @@ fn written_date(text: &str) -> Option<CalendarDate> {
 
     // A version such as `1.2.0001` is no date.
     let (year, month, day) = match [first, second, third].map(str::len) {
-        [4.., 2, 2] => (first, second, third),
+        [4..=9, 2, 2] => (first, second, third),
         [2, 2, 4] => (third, first, second),
         [1 | 2, 1 | 2, 4] if separator == '/' => (third, first, second),
         _ => return None,

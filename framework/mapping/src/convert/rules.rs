@@ -104,6 +104,9 @@ impl ColumnConverter {
         if value.is_null() {
             return Ok(Value::Null);
         }
+        if let Some(number) = self.enum_number(value, schema) {
+            return Ok(Value::Int(number.into()));
+        }
         if let Some(converted) = self.jdbc.and_then(|jdbc| self.like_jdbc(jdbc, value, schema, context)) {
             return converted;
         }
@@ -129,6 +132,14 @@ impl ColumnConverter {
         } else {
             Ok(converted)
         }
+    }
+
+    /// Returns the number of a Protobuf enum's label, if the column wants a number.
+    #[inline(always)]
+    fn enum_number(&self, value: Value<'_>, schema: Option<&Schema>) -> Option<i32> {
+        let numbers = schema?.enum_numbers.as_ref()?;
+        let wants_number = self.is_number() || self.conversion == Some(ValueConversion::Number);
+        numbers.get(value.as_text().filter(|_| wants_number)?).copied()
     }
 
     /// Applies `time_format` to a string or a number. A value whose schema declares a time needs no pattern.

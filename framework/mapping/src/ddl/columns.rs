@@ -345,7 +345,7 @@ impl<'s> ColumnTypeEvidence<'s> {
     fn at(&self, roots: &[JsonNode<'s>], path: &[String], is_of_source: bool) -> Option<TypeAndIsArray> {
         let below = |root: &JsonNode<'s>| match root.schema {
             Some(top) => {
-                let schema = path.iter().try_fold(top, |schema, name| schema.field(name))?;
+                let schema = path.iter().try_fold(top, |schema, name| schema.child(name))?;
                 let raw = self.by_value.and_then(|_| json::below(root.raw, path)).unwrap_or("null");
                 Some(JsonNode { raw, schema: Some(schema) })
             }

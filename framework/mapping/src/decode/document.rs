@@ -36,9 +36,16 @@ pub(crate) struct JsonNode<'b> {
 impl JsonNode<'_> {
     /// Returns the value at a path below this one.
     pub(crate) fn below(&self, path: &[impl AsRef<str>]) -> Option<Self> {
-        let schema =
-            self.schema.and_then(|top| path.iter().try_fold(top, |parent, name| parent.field(name.as_ref())));
-        Some(Self { raw: json::below(self.raw, path)?, schema })
+        path.iter().try_fold(*self, |Self { raw, schema }, name| {
+            // In a map that is a list of pairs, a number would mean a key and not a position.
+            if raw.starts_with('[') && schema.is_some_and(|schema| schema.encoding.map_types().is_some()) {
+                return None;
+            }
+            Some(Self {
+                raw: json::below(raw, &[name])?,
+                schema: schema.and_then(|of| of.child(name.as_ref())),
+            })
+        })
     }
 
     /// Returns the elements of an array.

@@ -10,6 +10,7 @@ use std::fmt;
 
 use oncesink_engine::Reason;
 use oncesink_engine::internal::names;
+use oncesink_engine::internal::path::element_index;
 use serde::de::{self, DeserializeSeed, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
@@ -29,9 +30,14 @@ pub(crate) fn parse_value(raw: &str) -> Value<'_> {
 }
 
 /// Returns the value at a path below a JSON value whose syntax has been checked. If a name occurs twice in an
-/// object, its last value counts.
+/// object, its last value counts. In an array, a number selects an element.
 pub(crate) fn below<'b>(raw: &'b str, path: &[impl AsRef<str>]) -> Option<&'b str> {
     path.iter().map(AsRef::as_ref).try_fold(raw, |object, name| {
+        if object.starts_with('[') {
+            let index = element_index(name)?;
+            return elements(object).ok()?.get(index).copied();
+        }
+
         let mut found = None;
         let scanned =
             scan::members(object, |field, raw| found = if field == name { Some(raw) } else { found });

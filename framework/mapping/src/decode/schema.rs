@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use oncesink_engine::Reason;
+use oncesink_engine::internal::path::element_index;
 use serde_json::Value;
 
 use super::error::RecordError;
@@ -26,6 +27,8 @@ pub(crate) struct Schema {
     pub(crate) is_message: bool,
     /// The label that a proto3 enum has if its field is not set.
     pub(crate) unset_label: Option<String>,
+    /// The number of each label, if this is a Protobuf enum.
+    pub(crate) enum_numbers: Option<Arc<HashMap<String, i32>>>,
 }
 
 /// What a value means, whatever its encoding is. It determines the type of a new column.
@@ -200,6 +203,7 @@ impl Schema {
             hides_type_names: false,
             is_message: false,
             unset_label: None,
+            enum_numbers: None,
         }
     }
 
@@ -348,6 +352,11 @@ impl Schema {
     /// Returns the type of a struct's field, or of a map's values.
     pub(crate) fn field(&self, name: &str) -> Option<&Self> {
         self.encoding.field(name)
+    }
+
+    /// Returns the type at one step of a field path, which is a name or the position of an element.
+    pub(crate) fn child(&self, step: &str) -> Option<&Self> {
+        self.field(step).or_else(|| element_index(step).and(self.element()).map(|element| &**element))
     }
 
     /// Returns the type of an array's elements.

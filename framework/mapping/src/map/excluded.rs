@@ -1,7 +1,7 @@
 //! Cuts the fields that `exclude` names out of larger values.
 //!
 //! Invariant: a value from which nothing is cut keeps its text. An array is transparent, so a path applies to
-//! each of its elements. So is a string that contains JSON.
+//! each of its elements, unless it selects one by its position. So is a string that contains JSON.
 
 use std::borrow::Cow;
 
@@ -11,7 +11,7 @@ use super::mapping::Mapping;
 use super::projection::{UnmappedFieldPart, UnmappedFields};
 use super::source::ColumnSource;
 use crate::config::FieldPath;
-use crate::config::exclusions::{Exclusion, Exclusions, Root};
+use crate::config::exclusions::{Exclusion, Exclusions, Root, without_positions};
 use crate::config::quoting::{extended_list, toml_key};
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
@@ -41,7 +41,7 @@ impl<T: Table> Mapping<T> {
             let is_parameter = self.is_statement() || entry.is_some_and(|entry| entry.value.field.is_some());
             let excluded = self.section.excluded.without(kept);
             let places = self.sources[index].iter().flat_map(ColumnSource::each);
-            let mut places = Vec::from_iter(places.filter_map(|source| self.place_of(source)));
+            let mut places = Vec::from_iter(places.flat_map(|source| self.spellings_of_place(source)));
             places.retain(|(root, path)| excluded.at(*root, path).is_above);
             if places.is_empty() || is_parameter || self.key.contains(&index) {
                 continue;
@@ -102,6 +102,12 @@ impl<T: Table> Mapping<T> {
         Some((root, slot.map(|slot| &self.slots[*slot]).into_iter().chain(below).map(Cow::from).collect()))
     }
 
+    /// Returns the path of a source with and without each of its positions, because an entry can omit them.
+    fn spellings_of_place<'m>(&'m self, source: &'m ColumnSource) -> Vec<(Root, Vec<Cow<'m, str>>)> {
+        let Some((root, path)) = self.place_of(source) else { return Vec::new() };
+        without_positions(&path).into_iter().map(|path| (root, path)).collect()
+    }
+
     /// Returns whether a column takes the field at a path in the value, or something that contains it.
     pub(crate) fn stores_field_at(&self, path: &[&str]) -> bool {
         let rows = self.section.rows.as_deref().unwrap_or_default();
@@ -122,8 +128,9 @@ impl<T: Table> Mapping<T> {
         arena: &'b RecordArena,
     ) -> Value<'b> {
         let Some((_, excluded)) = self.cuts.iter().find(|(other, _)| *other == column) else { return cell };
-        let Some((root, path)) = self.place_of(source) else { return cell };
-        Cutter::new(path, &|path| excluded.at(root, path)).value(cell, arena)
+        self.spellings_of_place(source).into_iter().fold(cell, |cell, (root, path)| {
+            Cutter::new(path, &|path| excluded.at(root, path)).value(cell, arena)
+        })
     }
 }
 
@@ -209,23 +216,37 @@ impl<'c> Cutter<'c> {
 
         match raw.as_bytes().first() {
             Some(b'{') => self.object(raw, depth),
-            Some(b'[') => {
-                let mut elements =
-                    Vec::from_iter(json::elements(raw).unwrap_or_default().into_iter().map(Cow::from));
-                for element in &mut elements {
-                    if let Some(cut) = self.json(element, depth + 1)? {
-                        *element = cut.into();
-                    }
-                }
-                let is_cut = elements.iter().any(|element| matches!(element, Cow::Owned(_)));
-                Ok(is_cut.then(|| format!("[{}]", elements.join(","))))
-            }
+            Some(b'[') => self.array(raw, depth),
             Some(b'"') => match value::unescape(raw) {
                 Ok(text) => Ok(self.json(text.trim_ascii(), depth + 1)?.map(|cut| json::string(&cut))),
                 Err(_) => Ok(None),
             },
             _ => Ok(None),
         }
+    }
+
+    /// An excluded element becomes null, so that the others keep their positions.
+    fn array(&mut self, raw: &str, depth: usize) -> Result<Option<String>, ConversionError> {
+        let mut elements = Vec::from_iter(json::elements(raw).unwrap_or_default().into_iter().map(Cow::from));
+        for (nth, element) in elements.iter_mut().enumerate() {
+            if let Some(cut) = self.json(element, depth + 1)? {
+                *element = cut.into();
+            }
+
+            self.path.push(nth.to_string().into());
+            let cut = match (self.exclusion)(&self.path) {
+                Exclusion { is_excluded: true, .. } => Ok(Some("null".to_owned())),
+                Exclusion { is_above: true, .. } => self.json(element, depth + 1),
+                _ => Ok(None),
+            };
+            self.path.pop();
+            if let Some(cut) = cut? {
+                *element = cut.into();
+            }
+        }
+
+        let is_cut = elements.iter().any(|element| matches!(element, Cow::Owned(_)));
+        Ok(is_cut.then(|| format!("[{}]", elements.join(","))))
     }
 
     fn object(&mut self, raw: &str, depth: usize) -> Result<Option<String>, ConversionError> {

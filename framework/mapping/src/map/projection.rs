@@ -8,9 +8,10 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use oncesink_engine::internal::names;
+use oncesink_engine::internal::path::element_index;
 
 use crate::decode::error::RecordError;
-use crate::decode::json::{all_fields, check_unique, fields};
+use crate::decode::json::{all_fields, check_unique, elements, fields};
 use crate::value;
 
 /// The parts of a JSON value that are read.
@@ -95,10 +96,29 @@ impl Projection {
         }
     }
 
-    /// Returns what is not read of a value. Null leaves nothing, and any other value without fields is left
-    /// whole.
+    /// Returns whether the value at a path is read by position, as an array can be.
+    pub(crate) fn selects_element(&self, path: &[Cow<'_, str>]) -> bool {
+        let Self::Below(fields) = self else { return false };
+        match path.split_first() {
+            Some((name, rest)) => fields.get(&**name).is_some_and(|parts| parts.selects_element(rest)),
+            None => fields.keys().any(|name| element_index(name).is_some()),
+        }
+    }
+
+    /// Returns whether a value is an array, and nothing is left of any of its elements.
+    fn reads_all_elements(&self, raw: &str) -> bool {
+        let is_read = |(nth, element): (usize, &&str)| {
+            self.of_field(&nth.to_string()).is_some_and(|parts| matches!(parts.unmapped(element), Ok(None)))
+        };
+        raw.starts_with('[')
+            && self.selects_element(&[])
+            && elements(raw).is_ok_and(|all| all.iter().enumerate().all(is_read))
+    }
+
+    /// Returns what is not read of a value. Null leaves nothing. An array is left whole unless all of it is read,
+    /// so that its elements keep their positions. Any other value without fields is left whole.
     pub(crate) fn unmapped<'b>(&self, raw: &'b str) -> Result<Option<UnmappedFieldPart<'b>>, RecordError> {
-        if *self == Self::All || value::is_null(raw) {
+        if *self == Self::All || value::is_null(raw) || self.reads_all_elements(raw) {
             return Ok(None);
         }
         if !raw.starts_with('{') {

@@ -1,11 +1,13 @@
 //! Rejects a record whose key cannot be read, or has a field that must not be dropped and has no column.
 
+use oncesink_engine::Reason;
 use oncesink_engine::internal::manual::KEY_FIELDS_WITHOUT_COLUMN;
 use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 
 use crate::config::quoting::{extended_list, toml_key};
 use crate::decode::error::RecordError;
+use crate::decode::key::RecordKey;
 use crate::map::key_advice::MERGES_EQUAL_KEYS;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::{UnmappedFields, paths};
@@ -37,7 +39,13 @@ impl<T: Table> RowStep<'_, '_, T> {
     /// Rejects a record whose key has a field that must not be dropped and has no column.
     pub(crate) fn check_key_fields(&self) -> RecordResult {
         let (mapping, record) = (self.mapping, self.input.record);
-        let Some(key) = self.input.key.as_ref().ok().and_then(|key| key.as_object()) else { return Ok(()) };
+        let key = match self.input.key {
+            Ok(RecordKey::Object(key)) => key,
+            Ok(RecordKey::Scalar(key)) if key.raw.starts_with('[') => {
+                return self.check_key_elements(key.raw);
+            }
+            _ => return Ok(()),
+        };
         if (mapping.unknown == UnknownFieldPolicy::Ignore && mapping.identity.is_none())
             || key
                 .names()
@@ -56,6 +64,22 @@ impl<T: Table> RowStep<'_, '_, T> {
         let mut bad = mapping.unknown_field_error(record, &left, message(mapping, &left));
         mapping.blame_replaced_key(&mut bad);
         Err(Box::new(bad))
+    }
+
+    /// Rejects a record whose key is an array, if only some of its elements identify the row.
+    #[cold]
+    fn check_key_elements(&self, key: &str) -> RecordResult {
+        let mapping = self.mapping;
+        let is_identity = mapping.identity.as_ref().is_some_and(|used| used.selects_element(&[]));
+        if !is_identity || matches!(mapping.key_projection.unmapped(key), Ok(None)) {
+            return Ok(());
+        }
+
+        let message = format!(
+            "an element of the key is not mapped to any column, so records with different keys would change the \
+             same row. See {KEY_FIELDS_WITHOUT_COLUMN}"
+        );
+        Err(Box::new(mapping.bad_record(self.input.record, Reason::UnknownField, message, None)))
     }
 }
 

@@ -18,7 +18,7 @@ mod treatment;
 use std::borrow::Cow;
 use std::cell::OnceCell;
 
-use oncesink_engine::internal::path::Path;
+use oncesink_engine::internal::path::{Path, element_index};
 
 use self::report::UnreadFields;
 use self::treatment::ValueFacts;
@@ -137,6 +137,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
             Coverage::All => self.judge_read_object(node),
             Coverage::Part if node.raw == "null" || self.is_tested_value(node) => None,
             Coverage::Part if node.raw.starts_with('{') => return self.search_object(node),
+            Coverage::Part if node.raw.starts_with('[') && self.has_selected_element() => None,
             Coverage::None | Coverage::Part => self.judge(node),
         };
 
@@ -194,6 +195,23 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
 
         let is_key = self.step.input.is_outer_key(mapping, &path[0]);
         if is_key { Coverage::All } else { in_row.max(mapping.outer_projection.coverage(path)) }
+    }
+
+    /// Returns whether a path selects an element of the current field, and so leaves the others out on purpose.
+    fn has_selected_element(&self) -> bool {
+        let is_selected_by = |(_, mapping): (usize, &Mapping<T>)| {
+            let has_this_row = self.is_in_row && mapping.has_same_rows(self.step.mapping);
+            let slot = mapping.slot_for(&self.path[0]).filter(|_| has_this_row);
+            let mut in_row = mapping.projections.iter().filter(|(other, _)| Some(*other) == slot);
+
+            in_row.any(|(_, parts)| parts.selects_element(&self.path[1..]))
+                || (self.begins_at_value() && mapping.outer_projection.selects_element(&self.path))
+        };
+        let is_tested = |tested: &[String]| {
+            starts_with(tested, &self.path)
+                && tested.get(self.path.len()).is_some_and(|next| element_index(next).is_some())
+        };
+        self.step.input.mappings().any(is_selected_by) || self.tested_paths().any(is_tested)
     }
 
     /// Returns whether a condition tests the current field, and that field has no fields of its own.

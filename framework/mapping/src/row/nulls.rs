@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use oncesink_engine::internal::Decision;
+use oncesink_engine::internal::path::element_index;
 
 use super::RowBuilder;
 use crate::config::FoundField;
@@ -170,7 +171,8 @@ impl<'b> RowBuilder<'b> {
         self.objects_on_path(step, source).any(|object| object.value.is_null())
     }
 
-    /// Returns the objects and the null that a source's path leads through.
+    /// Returns the objects and the null that a source's path leads through. An array that is too short for
+    /// the path counts as null, because an update replaces all of its elements.
     pub(crate) fn objects_on_path<'s, T: Table>(
         &self,
         step: &RowStep<'_, 'b, T>,
@@ -190,7 +192,13 @@ impl<'b> RowBuilder<'b> {
             _ => (None, &[][..]),
         };
 
-        (0..rest.len()).map_while(move |depth| first?.below(&rest[..depth]))
+        (0..rest.len()).map_while(move |depth| {
+            let object = first?.below(&rest[..depth])?;
+            let is_too_short = object.value.is_array()
+                && element_index(&rest[depth]).is_some()
+                && object.below(&rest[depth..=depth]).is_none();
+            Some(if is_too_short { FieldValue { value: Value::Null, ..object } } else { object })
+        })
     }
 }
 

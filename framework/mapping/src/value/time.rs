@@ -356,6 +356,8 @@ mod tests {
             ("2026-11-30T13:30+0130", NOON),
             ("2026-11-30T07:00-05", NOON),
             ("2026-11-30 14:00+02:00", NOON),
+            ("2026-11-30T13:00:00.5+01:00[Europe/Rome]", NOON + 500_000),
+            ("2026-11-30T12:00Z[Etc/GMT-0]", NOON),
         ] {
             assert_eq!(instant(&text(written), 6, &form), Ok(expected), "{written}");
             assert_eq!(wall(&text(written), 6, &form), Ok(expected), "{written}");
@@ -378,6 +380,10 @@ mod tests {
             "2026-11-30T12:00:Z",
             "2026-11-30T12:00.5Z",
             "2026-11-30T12:00 Europe/Berlin",
+            "2026-11-30T12:00[Europe/Rome]",
+            "2026-11-30T12:00Z[]",
+            "2026-11-30T12:00Z[UTC",
+            "2026-11-30T12:00Z[UTC]Z",
             "2026-11-30T12:00+1",
             "2026-11-30T12:00+010",
             "2026-11-30T12:00+2400",

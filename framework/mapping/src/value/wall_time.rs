@@ -26,7 +26,7 @@ pub(crate) struct ParsedTimestamp {
 
 impl ParsedTimestamp {
     /// Parses `YYYY-MM-DDThh:mm[:ss[.digits]][Z|+hh:mm|+hhmm|+hh]`. A space can replace the `T`, and `-` can
-    /// replace the `+`.
+    /// replace the `+`. An offset can be followed by the name of a zone in brackets.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let bytes = text.as_bytes();
         let is_separator = |byte: &u8| matches!(byte, b'T' | b't' | b' ');
@@ -34,7 +34,8 @@ impl ParsedTimestamp {
         let (year, month, day) = date(bytes.get(..length)?)?;
         let (second, micros, rest) =
             time_of_day(bytes.get(length + 1..)?).filter(|(second, ..)| *second < SECONDS_OF_DAY)?;
-        Some(Self { year, month, day, second, micros, offset: offset(rest)? })
+        let offset = offset(rest).or_else(|| offset_before_zone(rest).map(Some))?;
+        Some(Self { year, month, day, second, micros, offset })
     }
 
     /// Microseconds since 1970-01-01 of this wall time, without its offset. Returns `None` on overflow.
@@ -145,6 +146,18 @@ pub(crate) fn offset(bytes: &[u8]) -> Option<Option<i32>> {
     let seconds = hours * 3600 + minutes * 60 + extra;
     let exists = hours <= 23 && minutes <= 59 && extra <= 59;
     exists.then_some(Some(if *sign == b'-' { -seconds } else { seconds }))
+}
+
+/// Parses an offset such as `+02:00[Europe/Rome]`, as Java's `ZonedDateTime` writes it. The offset alone
+/// determines the instant.
+#[cold]
+fn offset_before_zone(bytes: &[u8]) -> Option<i32> {
+    let (before, zone) = bytes.split_at(bytes.iter().position(|byte| *byte == b'[')?);
+    let [b'[', name @ .., b']'] = zone else { return None };
+
+    let is_name =
+        !name.is_empty() && name.iter().all(|byte| byte.is_ascii_alphanumeric() || b"/_+-:".contains(byte));
+    offset(before)?.filter(|_| is_name)
 }
 
 /// Returns the fraction of a second in a valid time, in nanoseconds.

@@ -8,6 +8,11 @@ cases!(
     unknown_fields_are_ignored_or_kept_as_configured,
     as_option_selects_the_epoch_unit_or_json_text,
     as_option_selects_the_encoding_of_binary_values,
+    number_selects_an_element,
+    element_has_the_type_of_its_schema,
+    unread_elements_follow_an_explicit_option,
+    exclude_applies_to_selected_elements,
+    every_element_of_a_key_needs_a_column,
 );
 
 fn columns_come_from_anywhere_in_a_record() -> Case {
@@ -145,4 +150,89 @@ fn as_option_selects_the_encoding_of_binary_values() -> Case {
     )
     .bad([("t", 0, 1, "wrong_type", Some("b64")), ("t", 0, 2, "wrong_type", Some("plain"))])
     .fillers([kv("1{n}", r#"{"b64":"AP8="}"#)], "DELETE FROM t WHERE id >= 1000")
+}
+
+fn number_selects_an_element() -> Case {
+    let mapping = "{ mode = 'skip', when.'value.kinds.0' = 'test' }, { mode = 'upsert', delete = 'none', \
+                     columns.tag = 'value.tags.1', columns.sku = 'value.lines.0.sku' }";
+    Case::variants(
+        "CREATE TABLE t (id integer PRIMARY KEY, tag varchar(9), sku varchar(9))",
+        &[("t", mapping)],
+        &[
+            kv(
+                "1",
+                r#"{"tags":["a", "b","c"],"lines":[{"sku":"x","n":1},{"sku":"y"}],"kinds":["real","test"]}"#,
+            ),
+            kv("2", r#"{"tags":["a","b"],"lines":[{"sku":"x"}]}"#),
+            kv("2", r#"{"tags":["a"]}"#),
+            kv("3", r#"{"tags":{"1":"named"},"lines":[]}"#),
+            kv("4", r#"{"kinds":["test"]}"#),
+        ],
+    )
+    .rows("SELECT * FROM t ORDER BY id", ["1|b|x", "2|null|x", "3|named|null"])
+}
+
+fn element_has_the_type_of_its_schema() -> Case {
+    let schema = r#"{"type":"struct","fields":[
+        {"field":"days","type":"array","items":{"type":"int32","name":"org.apache.kafka.connect.data.Date"}},
+        {"field":"pairs","type":"map","keys":{"type":"int32"},"values":{"type":"string"}}]}"#;
+    Case::variants(
+        "CREATE TABLE t (due date, pair varchar(9))",
+        &[(
+            "t",
+            "{ columns.due = 'value.days.0', columns.pair = 'value.pairs.0.1', unknown_fields = 'ignore' }",
+        )],
+        &[v(&format!(r#"{{"schema":{schema},"payload":{{"days":[20787],"pairs":[[7,"x"]]}}}}"#))],
+    )
+    .rows("SELECT * FROM t", ["2026-11-30|null"])
+}
+
+fn unread_elements_follow_an_explicit_option() -> Case {
+    let mapping =
+        |options: &str| format!("{{ columns.x = 'value.at.0', columns.y = 'value.at.1', {options} }}");
+    Case::variants(
+        "CREATE TABLE {t} (x integer, y integer, rest text)",
+        &[
+            ("rejecting", &mapping("unknown_fields = 'error'")),
+            ("collecting", &mapping("unknown_fields = 'column:rest', columns.rest.as = 'json-text'")),
+        ],
+        &[v(r#"{"at":[1,2]}"#), v(r#"{"at":[3,4,5]}"#)],
+    )
+    .bad([("rejecting", 0, 1, "unknown_field", Some("at"))])
+    .rows("SELECT * FROM collecting ORDER BY x", ["1|2|null", r#"3|4|{"at":[3,4,5]}"#])
+}
+
+fn exclude_applies_to_selected_elements() -> Case {
+    let mapping = |from: &str, entry: &str| {
+        format!("{{ columns.doc = {{ from = '{from}', as = 'json-text' }}, exclude = ['{entry}'] }}")
+    };
+    Case::variants(
+        "CREATE TABLE {t} (doc text)",
+        &[
+            ("of_all", &mapping("value.cards.1", "cards.pin")),
+            ("of_one", &mapping("value.cards", "cards.1.pin")),
+            ("element", &mapping("value.cards", "value.cards.0")),
+            (
+                "of_rows",
+                "{ rows = 'value.cards.1', columns.doc = { from = 'row', as = 'json-text' }, \
+                           exclude = ['value.cards.pin'] }",
+            ),
+        ],
+        &[v(r#"{"cards":[{"n":1,"pin":7},{"n":2,"pin":8}]}"#)],
+    )
+    .rows("SELECT doc FROM of_all UNION ALL SELECT doc FROM of_rows", [r#"{"n":2}"#; 2])
+    .rows("SELECT doc FROM of_one", [r#"[{"n":1,"pin":7},{"n":2}]"#])
+    .rows("SELECT doc FROM element", [r#"[null,{"n":2,"pin":8}]"#])
+}
+
+fn every_element_of_a_key_needs_a_column() -> Case {
+    let mapping =
+        |options: &str| format!("{{ mode = 'upsert', delete = 'none', columns.id = 'key.0'{options} }}");
+    Case::variants(
+        "CREATE TABLE {t} (id integer PRIMARY KEY)",
+        &[("unsaid", &mapping("")), ("ignoring", &mapping(", ignore_key_fields = ['1']"))],
+        &[kv("[1]", "{}"), kv("[2,7]", "{}")],
+    )
+    .bad([("unsaid", 0, 1, "unknown_field", None)])
+    .rows("SELECT id FROM ignoring ORDER BY id", ["1", "2"])
 }

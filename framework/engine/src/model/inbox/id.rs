@@ -16,7 +16,7 @@ use uuid::Uuid;
 use crate::model::error::{BadRecord, Reason};
 use crate::model::record::Record;
 use crate::model::schemas::FramedPayload;
-use crate::util::path::Path;
+use crate::util::path::{Path, element_index};
 use crate::util::units::show_duration;
 
 const MISSING: &str = "is missing or empty";
@@ -142,7 +142,7 @@ fn parse(place: &str) -> Result<Path, String> {
     path.ok_or_else(|| {
         format!(
             "{place:?} is not a valid location for an event id; write \"header:id\", \"key\", or a \
-             field path outside of arrays such as \"value.event_id\""
+             field path such as \"value.event_id\""
         )
     })
 }
@@ -216,6 +216,12 @@ fn field<'j>(mut json: &'j [u8], names: &[String]) -> Result<Cow<'j, [u8]>, &'st
             }
             return field(inner.as_bytes(), &names[nth..]).map(|id| id.into_owned().into());
         }
+        if let Some(index) = element_index(name).filter(|_| json.trim_ascii_start().starts_with(b"[")) {
+            let elements: Vec<&'j RawValue> = serde_json::from_slice(json).map_err(|_| NO_OBJECT)?;
+            json = elements.get(index).ok_or(MISSING)?.get().as_bytes();
+            continue;
+        }
+
         let object: JsonObject<'j> = serde_json::from_slice(json).map_err(|_| NO_OBJECT)?;
         json = member(&object, name).ok_or(MISSING)?;
     }
@@ -303,5 +309,12 @@ mod tests {
         for place in ["", "id", "header:", "value", "value.ids[0]", "offset", "topic"] {
             assert!(DedupeOptions::by(place).is_err(), "{place}");
         }
+    }
+
+    #[test]
+    fn a_number_selects_an_element() {
+        let value = Some(r#"{"id":"b","ids":["a","b"]}"#);
+        assert_eq!(id("value.ids.1", "k", value).unwrap(), id("value.id", "k", value).unwrap());
+        assert!(id("value.ids.2", "k", value).is_err());
     }
 }

@@ -74,8 +74,13 @@ impl MessageTypeBuilder<'_> {
             }
             _ => None,
         };
+        let enum_numbers = match &of {
+            FieldType::Scalar(ScalarType::Enum(names)) => Some(Arc::clone(&names.numbers)),
+            _ => None,
+        };
         let schema = schema.unwrap_or_else(|| {
-            Arc::new(Schema { hides_type_names, is_message: hides_type_names, unset_label, ..plain(value) })
+            let is_message = hides_type_names;
+            Arc::new(Schema { hides_type_names, is_message, unset_label, enum_numbers, ..plain(value) })
         });
         let form = match &of {
             FieldType::Scalar(scalar) => scalar.form(),
@@ -165,6 +170,7 @@ impl MessageTypeBuilder<'_> {
             first: values.first().map(|value| value.name().to_owned()).unwrap_or_default(),
             // If two names have the same number, the first one is used.
             by_number: values.iter().rev().map(|value| (value.number(), value.name().to_owned())).collect(),
+            numbers: Arc::new(values.iter().map(|value| (value.name().to_owned(), value.number())).collect()),
         };
         ScalarType::Enum(Arc::clone(
             self.enums.entry(declared.full_name().to_owned()).or_insert_with(|| Arc::new(names())),

@@ -2,7 +2,7 @@
 //!
 //! Invariant: nothing is allocated, and every length is checked against the remaining bytes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use super::DEPTH_MAX;
@@ -56,6 +56,7 @@ pub(super) enum ScalarType {
 pub(super) struct EnumNames {
     pub(super) first: String,
     pub(super) by_number: BTreeMap<i32, String>,
+    pub(super) numbers: Arc<HashMap<String, i32>>,
 }
 
 impl ScalarType {

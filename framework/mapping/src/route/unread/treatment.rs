@@ -97,7 +97,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
         let Some(rows) = self.step.mapping.section.rows.as_ref().filter(|_| !self.begins_at_value()) else {
             return false;
         };
-        // A field path does not lead into an array.
+        // A path to one element does not cover the other rows.
         let in_row = self.path.iter().filter(|_| self.step.element.is_none());
         let path = Vec::from_iter(rows.iter().map(String::as_str).chain(in_row.map(|name| &**name)));
 
