@@ -138,7 +138,7 @@ async fn a_schema_that_cannot_be_used_is_a_configuration_error() {
 
 #[tokio::test]
 async fn a_protobuf_enum_gives_a_numeric_column_its_number() {
-    let folder = crate::harness::Folder::new();
+    let folder = Folder::new();
     let proto = "syntax = 'proto3'; enum Kind { NONE = 0; DAY = 1; WEEK = 7; } \
                  message Order { Kind kind = 1; repeated Kind earlier = 2; }";
     let config = "kafka.brokers = 'localhost:9092'

@@ -187,7 +187,8 @@ decisions! {
             "Set the column's `as = \"hex\"`."
                 => "The column gets the 16 bytes in the order of their digits.",
             "Write the rows with `sql`, and `UUID_TO_BIN(:NAME, 1)` in it."
-                => "The column gets MySQL's swapped form, and so matches rows that have that form.",
+                => "The column gets MySQL's swapped form, and so matches rows that have that form. A sink that \
+                    has run needs `reset --to stored` after this change.",
             "Set `as = \"utf8\"`."
                 => "The column gets the 36 characters.",
         ],

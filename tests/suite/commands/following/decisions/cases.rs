@@ -139,6 +139,8 @@ pub(super) fn case(decision: Decision) -> Case {
             rows    hex(id) => 7B1F0C523D4E4A6B9C8D0E1F2A3B4C5D
         "#, r#"
             mapping sql = "INSERT INTO $T VALUES (<<UUID_TO_BIN\(.*?\)>>)"
+            provoke 4 $RUN
+            run     <<oncesink reset \S+ --to stored --reason>> swapped --yes
             rows    hex(id) => 4A6B3D4E7B1F0C529C8D0E1F2A3B4C5D
         "#, r#"
             mapping <<" in (columns\.\w+)>>.<<as = "utf8">>
