@@ -198,3 +198,43 @@ async fn exclude_also_covers_a_field_outside_the_rows() {
     assert_eq!(run(&mut pipeline, collecting, "run --until-end").await.0, 0);
     assert_eq!(pipeline.schema.number("SELECT count(*) FROM t WHERE rest IS NULL").await, 1);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_exclusion_that_misses_a_stored_field_needs_a_decision() {
+    let mut pipeline =
+        pipeline_with(&[r#"{"A":1,"user":[{"pin":2}],"text":"{\"ssn\":3}","o":{"b":4}}"#]).await;
+    pipeline.schema.execute("CREATE TABLE flat (o_b integer)").await;
+    let ignoring = "table = 'flat', flatten = '_', unknown_fields = 'ignore'";
+
+    for (options, missed) in [
+        ("table = 't', columns.rest = 'value', exclude = ['pin']", Some("row.user.pin")),
+        ("table = 't', unknown_fields = 'column:rest', exclude = ['ssn']", Some("row.text.ssn")),
+        ("table = 't', columns.rest = 'row', exclude = ['O.B']", Some("row.o.b")),
+        (&format!("{ignoring}, exclude = ['b']"), Some("row.o.b")),
+        (&format!("{ignoring}, exclude = ['pin']"), None),
+        (&format!("{ignoring}, exclude = ['b'], columns.o_b = 'value.o.b'"), None),
+        ("table = 't', columns.rest = 'value', exclude = ['row.pin']", None),
+        ("table = 't', columns.rest = 'value', exclude = ['pin', 'user']", None),
+        ("table = 't', columns.rest = { from = 'value', keep = ['pin'] }, exclude = ['pin']", None),
+    ] {
+        let (code, text) = run(&mut pipeline, &format!("{{ {options} }}"), "check").await;
+        assert_eq!(text.contains("missed_exclusion"), missed.is_some(), "{options}: {text}");
+        assert!(missed.is_none_or(|path| code == 3 && text.contains(path)), "{options}: {text}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_optional_field_beside_a_nested_one_of_its_name_needs_no_decision() {
+    let (with_own, without) = (r#"{"nr":1,"customer":{"nr":7}}"#, r#"{"customer":{"nr":7}}"#);
+    let mapping = "{ table = 't', columns.rest = 'value', exclude = ['nr'] }";
+
+    let mut pipeline = pipeline_with(&[&[with_own][..], &[without; 30]].concat()).await;
+    assert!(!warns(&mut pipeline, mapping, "check", "missed_exclusion").await);
+    assert_eq!(run(&mut pipeline, mapping, "run --until-end").await.0, 0);
+
+    // Neither the next nor the last records have the field.
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(without)]).await;
+    assert_eq!(run(&mut pipeline, mapping, "run --until-end").await.0, 0);
+    assert_eq!(pipeline.schema.texts("SELECT DISTINCT rest FROM t").await, [without]);
+    assert_eq!(pipeline.schema.count("t").await, 32);
+}

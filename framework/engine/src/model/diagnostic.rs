@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use crate::model::decision::Decision;
 use crate::util::manual::ManualSection;
 
 /// A warning or a note about a table mapping or a table. It must not contain the values of records.
@@ -39,6 +40,8 @@ pub struct Diagnostic {
     pub severity: Severity,
     /// When it is shown.
     pub shown: Shown,
+    /// The decision without which the sink does not start, even on a topic that it has read before.
+    pub(crate) decision: Option<Decision>,
 }
 
 /// How serious a [`Diagnostic`] is.
@@ -73,7 +76,23 @@ impl Diagnostic {
     /// logged.
     pub fn warning(code: &'static str, message: impl Into<String>) -> Self {
         let (message, severity, shown) = (message.into(), Severity::Warning, Shown::Always);
-        Self { subject: message.clone(), message, advice: None, manual: None, code, severity, shown }
+        Self {
+            subject: message.clone(),
+            message,
+            advice: None,
+            manual: None,
+            code,
+            severity,
+            shown,
+            decision: None,
+        }
+    }
+
+    /// Creates a finding that fails `check` and refuses a start. The message gives the cause and the answers.
+    #[doc(hidden)]
+    pub fn undecided(decision: Decision, message: impl fmt::Display) -> Self {
+        let warning = Self::warning(decision.name(), decision.label(message));
+        Self { severity: Severity::FailsCheck, decision: Some(decision), ..warning }
     }
 
     /// Sets the subject.

@@ -30,6 +30,9 @@ pub struct Account {
     pub unmet: Vec<String>,
     /// Whether the values of some column can be read in two ways, which only a sample can tell apart.
     pub has_ambiguous_columns: bool,
+    /// Whether a sample can show that a mapping needs a decision, so that every start must wait for one.
+    #[doc(hidden)]
+    pub may_need_decision: bool,
     /// The other findings about the mappings, such as values that are probably misread.
     pub diagnostics: Vec<Diagnostic>,
 }

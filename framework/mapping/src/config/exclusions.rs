@@ -14,11 +14,24 @@ const EVENT_FIELDS: [&str; 8] = ["before", "after", "source", "op", "transaction
 /// The entry that stands for every field of the value outside `rows`.
 pub(crate) const AROUND_ROWS: &str = "value.*";
 
+/// The fields in which Maxwell and Canal send the rows of an event, and the earlier values of those rows.
+const NEW_ROWS: &str = "data";
+const OLD_ROWS: &str = "old";
+
 /// Where a path begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Root {
     Row,
     Value,
+}
+
+impl Root {
+    pub(crate) fn field_path(self, path: Vec<String>) -> FieldPath {
+        match self {
+            Self::Row => FieldPath::Row(path),
+            Self::Value => FieldPath::Record(Path::Value(path)),
+        }
+    }
 }
 
 /// How the field at a path relates to the excluded fields.
@@ -106,6 +119,10 @@ impl Exclusions {
             };
 
             exclusions.add(entry, Root::Value, &path, has_root);
+            if path.len() > 1 && path[0] == NEW_ROWS && rows.is_empty() {
+                let in_old = [&[OLD_ROWS.to_owned()], &path[1..]].concat();
+                exclusions.add(entry, Root::Row, &in_old, has_root);
+            }
             if !has_root || (is_debezium && !EVENT_FIELDS.contains(&path[0].as_str())) {
                 exclusions.add(entry, Root::Row, &path, has_root);
             }
@@ -117,7 +134,8 @@ impl Exclusions {
         }
 
         let other_rows = [vec!["before".to_owned()], Vec::new()].into_iter().filter(|_| is_debezium);
-        exclusions.row_paths = other_rows.chain([exclusions.comparable(&rows)]).collect();
+        let old_rows = (rows == [NEW_ROWS]).then(|| vec![OLD_ROWS.to_owned()]);
+        exclusions.row_paths = other_rows.chain(old_rows).chain([exclusions.comparable(&rows)]).collect();
         Self { entries, ..exclusions }
     }
 
@@ -148,6 +166,28 @@ impl Exclusions {
     /// Returns the option with further entries, as a line of the configuration.
     pub(crate) fn line_with(&self, added: &[String]) -> String {
         extended_list("exclude", &self.entries, added)
+    }
+
+    /// Returns the *bare* entries, which begin with neither `value.` nor `row.`.
+    pub(crate) fn bare_entries(&self) -> impl Iterator<Item = &String> {
+        let has_root =
+            |entry: &String| self.fields.iter().any(|field| field.entry == *entry && field.has_root);
+        self.entries.iter().filter(move |entry| !has_root(entry))
+    }
+
+    /// Returns the exclusions of one entry that begin at these roots.
+    pub(crate) fn only(&self, entry: &str, roots: &[Root]) -> Self {
+        let mut own = self.clone();
+        own.entries.retain(|other| other == entry);
+        own.fields.retain(|field| field.entry == entry && roots.contains(&field.root));
+        own
+    }
+
+    /// Returns the option as a line of the configuration, with other entries in place of one.
+    pub(crate) fn line_replacing(&self, entry: &str, others: &[String]) -> String {
+        let entries =
+            self.entries.iter().flat_map(|one| if one == entry { others } else { std::slice::from_ref(one) });
+        extended_list("exclude", &[], &Vec::from_iter(entries.cloned()))
     }
 
     /// Returns the exclusions of a column that keeps the fields of some entries.
@@ -207,6 +247,15 @@ impl Exclusions {
             is_above: rest.is_some_and(|rest| rest.starts_with(separator)),
         }
     }
+}
+
+/// Returns a bare entry with a root in front of it.
+pub(crate) fn with_root(root: Root, entry: &str) -> String {
+    let path = match Path::parse(&format!("value.{entry}")) {
+        Ok(Path::Value(path)) => path,
+        _ => vec![entry.to_owned()],
+    };
+    root.field_path(path).to_string()
 }
 
 /// Returns a path, and each path that lacks some of its positions in arrays.

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use oncesink_engine::internal::Decision;
 
-use super::mapping::Mapping;
+use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::projection::{UnmappedFieldPart, UnmappedFields};
 use super::source::ColumnSource;
 use crate::config::FieldPath;
@@ -21,6 +21,14 @@ use crate::value::{self, ConversionError, Value};
 
 /// The deepest nesting above an excluded field. It bounds the stack and the time.
 const DEPTH_MAX: usize = 64;
+
+/// A bare entry of a mapping with `rows`, which can match a field of a row and one outside the rows.
+#[derive(Debug)]
+pub(crate) struct TwofoldEntry {
+    pub(crate) entry: String,
+    pub(crate) in_row: Exclusions,
+    pub(crate) outside: Exclusions,
+}
 
 impl<T: Table> Mapping<T> {
     /// Sets `cuts`. Fails if a column would store an excluded field, or if an entry has two possible
@@ -108,6 +116,45 @@ impl<T: Table> Mapping<T> {
         without_positions(&path).into_iter().map(|path| (root, path)).collect()
     }
 
+    /// Returns whether a column stores the field at a path as a part of a larger value, and does not `keep` an
+    /// entry.
+    pub(crate) fn stores_within(&self, root: Root, path: &[Cow<'_, str>], entry: &str) -> bool {
+        let contains_field = |(own, above): &(Root, Vec<Cow<'_, str>>)| {
+            let is_same =
+                |(one, other): (&Cow<'_, str>, &Cow<'_, str>)| self.section.naming.matches(one, other);
+            *own == root && above.len() < path.len() && path.iter().zip(above).all(is_same)
+        };
+
+        self.table.columns().iter().zip(&self.sources).enumerate().any(|(index, (column, sources))| {
+            let options = self.section.columns.get(&column.name).map(|entry| &entry.value);
+            let reads_everything = self.is_statement()
+                || self.key.contains(&index)
+                || options
+                    .is_some_and(|own| own.field.is_some() || own.keep.iter().any(|kept| kept == entry));
+
+            let sources = sources.iter().flat_map(ColumnSource::each);
+            !reads_everything
+                && sources.flat_map(|one| self.spellings_of_place(one)).any(|one| contains_field(&one))
+        })
+    }
+
+    /// Sets `twofold_entries`. The columns with cuts must be known.
+    pub(super) fn choose_twofold_entries(&mut self) {
+        let may_store_outer_fields =
+            !self.cuts.is_empty() || matches!(self.unknown, UnknownFieldPolicy::Column(_));
+        if self.is_parent() || !may_store_outer_fields {
+            return;
+        }
+
+        let excluded = &self.section.excluded;
+        let twofold = |entry: &String| TwofoldEntry {
+            entry: entry.clone(),
+            in_row: excluded.only(entry, &[Root::Row]),
+            outside: excluded.only(entry, &[Root::Value]),
+        };
+        self.twofold_entries = excluded.bare_entries().map(twofold).collect();
+    }
+
     /// Returns whether a column takes the field at a path in the value, or something that contains it.
     pub(crate) fn stores_field_at(&self, path: &[&str]) -> bool {
         let rows = self.section.rows.as_deref().unwrap_or_default();
@@ -162,6 +209,11 @@ impl<'c> Cutter<'c> {
             (Ok(Some(cut)), _) => Value::Json(arena.keep(&cut)),
             (Err(fault), _) => arena.invalid(fault),
         }
+    }
+
+    /// Returns whether JSON has an excluded field.
+    pub(crate) fn finds_any(&mut self, raw: &str) -> bool {
+        matches!(self.json(raw, 0), Ok(Some(_)))
     }
 
     /// Removes the excluded fields from unmapped ones, and the objects that had no others. `keeps_nulls` says

@@ -11,6 +11,7 @@ use std::sync::{Arc, OnceLock};
 use oncesink_engine::internal::names;
 
 use super::envelopes::DoubtfulEnvelopes;
+use super::excluded::TwofoldEntry;
 use super::flatten::RowFlattener;
 use super::matcher::NameMatcher;
 use super::projection::{Coverage, Projection};
@@ -99,6 +100,8 @@ pub struct Mapping<T> {
     pub(crate) doubtful_envelopes: DoubtfulEnvelopes,
     /// The columns whose values can contain excluded fields, each with the fields to cut out.
     pub(crate) cuts: Vec<(usize, Exclusions)>,
+    /// The entries of `exclude` that may cut a field outside the rows by mistake.
+    pub(crate) twofold_entries: Vec<TwofoldEntry>,
     /// The parts that the mapping reads of the value that surrounds its rows.
     pub(crate) outer_projection: Projection,
     /// Whether any column reads the record's key.
@@ -190,6 +193,7 @@ impl<T: Table> Mapping<T> {
         mapping.check_sources()?;
 
         mapping.choose_cut_columns()?;
+        mapping.choose_twofold_entries();
         mapping.apply_value_options()?;
         mapping.check_decoded_keys()?;
         mapping.choose_guessed_columns();
@@ -279,6 +283,7 @@ impl<T: Table> Mapping<T> {
             has_mysql_source: None,
             doubtful_envelopes: DoubtfulEnvelopes::default(),
             cuts: Vec::new(),
+            twofold_entries: Vec::new(),
             outer_projection: Projection::default(),
             section: section.clone(),
             merge: MergeRules::default(),

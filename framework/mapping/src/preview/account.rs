@@ -112,6 +112,11 @@ impl<T: Table> TopicMappings<T> {
         warnings.extend(super::incomplete::warnings(topic, records));
         warnings.extend(super::cleared::warnings(topic, records));
 
+        // A decision about an entry of `exclude` says more than the warning about it.
+        let decisions = super::missed_exclusions::decisions(topic, records);
+        warnings.retain(|warning| decisions.iter().all(|decision| decision.subject != warning.subject));
+        warnings.extend(decisions);
+
         // These need no large sample.
         let mut proven = sample.dropped;
         proven.extend(super::evident::warnings(topic, records));
@@ -149,6 +154,7 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
     report.has_ambiguous_columns = topic.mappings().any(needs_sample)
         || super::conditions::needs_sample(topic)
         || super::cleared::needs_sample(topic);
+    report.may_need_decision = topic.mappings().any(super::missed_exclusions::is_possible);
     // A sink that continues another program's table must use the same time zone as that program.
     report.diagnostics.extend(topic.mappings().filter_map(ambiguous::zone_warning));
 }

@@ -36,8 +36,10 @@ pub(super) fn warnings<'r, T: Table>(
     };
     let warning = |entry: &String| {
         let unprefixed = entry.strip_prefix("value.").or(entry.strip_prefix("row.")).unwrap_or(entry);
-        // With `rows`, an entry may mean a field outside the row.
-        let last_name = unprefixed.rsplit('.').next().filter(|_| section.rows.is_none()).map(letters);
+        // With `rows`, an entry may mean a field outside the row. `row.NAME` says that no deeper field is meant.
+        let may_be_elsewhere =
+            section.rows.is_none() && (!entry.starts_with("row.") || unprefixed.contains('.'));
+        let last_name = unprefixed.rsplit('.').next().filter(|_| may_be_elsewhere).map(letters);
         let mut similar = paths.iter().filter(|path| {
             letters(&path.concat()) == letters(unprefixed)
                 || path.last().map(|name| letters(name)) == last_name

@@ -10,6 +10,7 @@ mod evident;
 mod excluded;
 mod incomplete;
 mod kafka_keys;
+mod missed_exclusions;
 mod notations;
 mod path_root;
 pub(crate) mod rows;

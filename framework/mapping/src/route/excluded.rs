@@ -3,10 +3,12 @@
 
 use std::borrow::Cow;
 
+use oncesink_engine::internal::Decision;
+
 use super::step::{RoutedValue, RowStep};
-use crate::config::exclusions::{Exclusion, Root};
+use crate::config::exclusions::{Exclusion, Root, with_root};
 use crate::decode::error::RecordError;
-use crate::map::excluded::Cutter;
+use crate::map::excluded::{Cutter, TwofoldEntry};
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::UnmappedFields;
 use crate::table::column::Table;
@@ -33,6 +35,53 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
                 (_, None) => Exclusion::default(),
             };
         self.input.mappings().map(by).collect()
+    }
+
+    /// Returns whether the column for unknown fields gets a top-level field outside the rows.
+    pub(crate) fn collects_outer_field(&self, name: &str) -> bool {
+        matches!(self.mapping.unknown, UnknownFieldPolicy::Column(_))
+            && self.input.outer_projection().is_some_and(|read| !read.reads_whole(name))
+    }
+
+    /// Notes a doubt if an entry cuts both a field of the row and a stored field outside the rows.
+    #[inline(never)]
+    pub(crate) fn note_twofold_exclusion(&self, TwofoldEntry { entry, in_row, outside }: &TwofoldEntry) {
+        let mapping = self.mapping;
+        let Some((value, row)) = self.input.value.zip(self.row()) else { return };
+        let rows = mapping.section.rows.as_ref().and_then(|rows| rows.first());
+
+        let in_value = |path: &[Cow<'_, str>]| outside.at(Root::Value, path);
+        let fields = value.object().into_iter().flat_map(|object| object.fields());
+        let cuts_outer_field =
+            fields.filter(|(name, _)| rows.is_none_or(|rows| rows != *name)).any(|(name, field)| {
+                let is_stored = |path: &[Cow<'_, str>]| {
+                    mapping.stores_within(Root::Value, path, entry) || self.collects_outer_field(name)
+                };
+                match in_value(std::slice::from_ref(name)) {
+                    Exclusion { is_excluded: true, .. } => is_stored(std::slice::from_ref(name)),
+                    Exclusion { is_above: true, .. } => {
+                        Cutter::new(vec![name.clone()], &in_value).finds_any(value.arena().json(field.value))
+                            && is_stored(&Vec::from_iter(entry.split('.').map(Cow::from)))
+                    }
+                    _ => false,
+                }
+            });
+        if !cuts_outer_field
+            || !Cutter::new(Vec::new(), &|path| in_row.at(Root::Row, path)).finds_any(row.raw)
+        {
+            return;
+        }
+
+        let [of_row, of_value] = [Root::Row, Root::Value].map(|root| with_root(root, entry));
+        let line = |others: &[String]| mapping.section.excluded.line_replacing(entry, others);
+        let why = format!(
+            "{entry:?} in exclude matches a field of the rows and a stored one outside them. To cut only the first, \
+             set {}. For only the second, set {}. For both, set {}",
+            line(std::slice::from_ref(&of_row)),
+            line(std::slice::from_ref(&of_value)),
+            line(&[of_row, of_value])
+        );
+        self.doubt(Decision::TwofoldExclusion, &why);
     }
 
     /// Removes the excluded fields from the unmapped fields of the row or of the value.

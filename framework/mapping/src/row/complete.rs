@@ -58,6 +58,8 @@ impl<'b> RowBuilder<'b> {
     #[inline]
     pub(super) fn cut_excluded_fields<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
         let mapping = step.mapping;
+        mapping.twofold_entries.iter().for_each(|entry| step.note_twofold_exclusion(entry));
+
         for (column, _) in &mapping.cuts {
             if let (Some(cell), Some(source)) = (self.cells[*column], &mapping.sources[*column])
                 && (self.has_new_outer_cells || source.is_in_row())

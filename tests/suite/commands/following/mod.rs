@@ -60,6 +60,7 @@ cases! {
         change_events_without_format on Postgres,
         truncate_event on Postgres,
         decimal_in_base64 on Postgres,
+        exclusion_added_to_a_running_sink on Postgres,
         csv_header on Postgres,
         csv_header_in_another_order on Postgres,
         fields_in_camel_case on Postgres,

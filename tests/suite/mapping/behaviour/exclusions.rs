@@ -9,6 +9,8 @@ cases!(
     paths_and_parameters_still_read_an_excluded_field,
     exclude_governs_only_its_own_mapping,
     keep_lets_one_column_store_the_field,
+    excluded_field_is_cut_out_of_the_old_values,
+    entry_for_a_row_and_a_stored_outer_field_needs_a_decision,
 );
 
 /// Returns a query for a JSON column. MySQL 8 adds spaces to a document.
@@ -48,7 +50,7 @@ fn excluded_field_is_not_collected() -> Case {
     Case::new("CREATE TABLE nested (id integer, rest json); CREATE TABLE beside (n integer, rest json)", "")
         .tables(
             r#""nested":{"exclude":["card.number"],"unknown_fields":"column:rest"},
-               "beside":{"exclude":["card"],"rows":"value.lines","unknown_fields":"column:rest"}"#,
+               "beside":{"exclude":["row.card","value.card"],"rows":"value.lines","unknown_fields":"column:rest"}"#,
         )
         .records([
             v(r#"{"id":1,"card":{"kind":"a","number":"4111"}}"#).at("nested", 0),
@@ -92,4 +94,59 @@ fn keep_lets_one_column_store_the_field() -> Case {
     )
     .rows(&document("doc", "kept WHERE made = 7"), [r#"{"id":1,"made":3}"#])
     .rows(&document("doc", "cut WHERE made = 7"), [r#"{"id":1}"#])
+}
+
+fn excluded_field_is_cut_out_of_the_old_values() -> Case {
+    const EVENT: &str = "'value.database', 'value.table', 'value.type', 'value.ts'";
+    let mapping = |options: &str, entry: &str| format!("{{ {options}, exclude = ['{entry}', {EVENT}] }}");
+    let variants = [
+        ("whole", mapping("rows = 'value.data', columns.doc = 'value'", "ssn")),
+        ("own", mapping("rows = 'value.data', columns.doc = 'value.old'", "row.ssn")),
+        ("collected", mapping("rows = 'value.data', unknown_fields = 'column:doc'", "ssn")),
+        ("history", mapping("columns.doc = 'value'", "value.data.ssn")),
+    ];
+    let event = |data: &str, old: &str| {
+        v(&format!(r#"{{"database":"a","table":"b","type":"update","ts":1,"data":{data},"old":{old}}}"#))
+    };
+
+    let case = Case::variants(
+        "CREATE TABLE {t} (n integer, doc json)",
+        &variants.each_ref().map(|(name, mapping)| (*name, mapping.as_str())),
+        &[
+            event(r#"{"n":2,"ssn":"x"}"#, r#"{"n":1,"ssn":"y"}"#),
+            event(r#"[{"n":2}]"#, r#"[{"n":1,"ssn":"y"}]"#),
+        ],
+    );
+    variants.iter().fold(case, |case, (table, _)| {
+        let texts = format!("({}) AS texts", document("doc", table).replace(" FROM ", " AS doc FROM "));
+        case.rows(
+            &format!("SELECT count(*) FROM {texts} WHERE doc LIKE '%\"n\":1%' AND doc NOT LIKE '%ssn%'"),
+            ["2"],
+        )
+    })
+}
+
+fn entry_for_a_row_and_a_stored_outer_field_needs_a_decision() -> Case {
+    let mapping = |options: &str| format!("{{ rows = 'value.lines', exclude = ['id'], {options} }}");
+    let variants = [
+        ("whole", mapping("columns.doc = 'value'")),
+        ("collected", mapping("unknown_fields = 'column:doc'")),
+        ("kept", mapping("columns.doc = { from = 'value', keep = ['id'] }")),
+        ("unstored", mapping("columns.doc = 'row'")),
+    ];
+
+    Case::variants(
+        "CREATE TABLE {t} (n integer, doc json)",
+        &variants.each_ref().map(|(name, mapping)| (*name, mapping.as_str())),
+        &[
+            r#"{"id":1,"lines":[{"n":1},{"n":1,"id":2}]}"#,
+            r#"{"id":1,"lines":[{"n":2}]}"#,
+            r#"{"lines":[{"n":3,"id":2}]}"#,
+        ]
+        .map(v),
+    )
+    .bad(["whole", "collected"].map(|topic| (topic, 0, 0, "ambiguous", None)))
+    .advice([r#"For both, set exclude = ["row.id", "value.id"]"#])
+    .rows("SELECT n FROM whole ORDER BY n", ["2", "3"])
+    .rows("SELECT count(*) FROM kept", ["4"])
 }

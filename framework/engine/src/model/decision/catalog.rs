@@ -295,6 +295,39 @@ decisions! {
         manual: EXCLUDING_FIELDS,
     }
 
+    MissedExclusion {
+        name: "missed_exclusion",
+        scope: Mapping,
+        situation: "An entry of `exclude` does not begin with `row.` or `value.`, and matches no field of the \
+            records that `check` or a start samples. A stored field has its name, but in another case or at a \
+            deeper level. A sink that is already running only warns.",
+        options: ["exclude"],
+        answers: [
+            "Add the path of that field."
+                => "The field is not stored. Rows that have it already keep it.",
+            "Write the entry as `row.NAME`."
+                => "The field is stored, because the entry means only a top-level field.",
+        ],
+        manual: EXCLUDING_FIELDS,
+    }
+
+    TwofoldExclusion {
+        name: "twofold_exclusion",
+        scope: Record,
+        situation: "With `rows`, an entry of `exclude` does not begin with `row.` or `value.`. It matches both \
+            a field of a row and one outside the rows, which a column would store.",
+        options: ["exclude"],
+        answers: [
+            "Write the entry as `row.NAME`."
+                => "Only the rows lack the field.",
+            "Write it as `value.NAME`."
+                => "Only the value around the rows lacks it.",
+            "List both."
+                => "Neither field is stored.",
+        ],
+        manual: EXCLUDING_FIELDS,
+    }
+
     UncutValue {
         name: "uncut_value",
         scope: Mapping,

@@ -1,8 +1,8 @@
 //! Checks the first records that a sink will read. It looks for the configured field paths in them, and
 //! refuses a start that would reject every record.
 //!
-//! Only a topic without stored offsets can refuse a start, so the start waits only for those. The other topics
-//! are checked while the sink runs.
+//! Only a topic without stored offsets, or one whose mappings may need a decision, can refuse a start, so the
+//! start waits only for those. The other topics are checked while the sink runs.
 //!
 //! This check must not block a start because records cannot be read, or write a value to the log.
 
@@ -58,11 +58,11 @@ impl BackgroundSamples {
     }
 }
 
-/// Checks the topics that have never been read, and starts the checks of the others.
+/// Checks the topics that can refuse the start, and starts the checks of the others.
 ///
 /// # Errors
 /// Fails if a topic has never been read, and its sampled records would all be rejected or all lack the schema
-/// that the configuration needs.
+/// that the configuration needs. Also fails if the sample of any topic shows that a mapping needs a decision.
 pub(crate) async fn look(
     settings: &SinkConfig,
     store: &Arc<ErasedStore>,
@@ -70,12 +70,13 @@ pub(crate) async fn look(
     sink: &Arc<dyn OpenSink>,
     partitions: &BTreeMap<Arc<str>, i32>,
 ) -> Result<BackgroundSamples, Failure> {
-    let mut places = Vec::new();
+    let (mut places, mut undecided) = (Vec::new(), Vec::new());
     for (topic, count) in partitions {
         let account = sink.account(topic, &[]).unwrap_or_default();
         if settings.start_group.is_some() {
             account.shown(Shown::AtTakeover).for_each(|diagnostic| diagnostic.log(topic));
         }
+        undecided.extend(account.may_need_decision.then_some(topic));
         let names_places =
             !account.places.is_empty() || account.has_conditions || account.has_ambiguous_columns;
         if names_places || settings.on_bad_record != OnBadRecord::Stop || !sink.managed(topic).is_empty() {
@@ -103,15 +104,16 @@ pub(crate) async fn look(
         name: Arc::clone(&places[0].topic),
         stored: places.iter().filter_map(|place| stored.remove_entry(place)).collect(),
         places: places.to_vec(),
+        may_need_decision: undecided.contains(&&places[0].topic),
     });
-    let (new, known) = topics.partition(SampledTopic::is_new);
+    let (awaited, others) = topics.partition(|topic| topic.is_new() || topic.may_need_decision);
 
-    let mut checks = sampler.spawn(new);
+    let mut checks = sampler.spawn(awaited);
     while let Some(checked) = checks.join_next().await {
         let failed = |error| Failure::fatal(format!("the check of the first records has failed: {error}"));
         checked.map_err(failed)?.map_or(Ok(()), Err)?;
     }
-    Ok(BackgroundSamples(sampler.spawn(known)))
+    Ok(BackgroundSamples(sampler.spawn(others)))
 }
 
 /// A topic to check, with the offsets that were stored when the sink started.
@@ -119,6 +121,7 @@ struct SampledTopic {
     name: Arc<str>,
     places: Vec<TopicPartition>,
     stored: BTreeMap<TopicPartition, i64>,
+    may_need_decision: bool,
 }
 
 impl SampledTopic {
@@ -184,8 +187,14 @@ impl Sampler {
     /// Checks the first records of a topic. Before it returns a refusal, it checks the last records too.
     async fn check(&self, sampled: &SampledTopic) -> Result<Option<Failure>, Failure> {
         let (settings, sink, topic) = (&self.settings, &*self.sink, &*sampled.name);
-        let mut ranges = in_time(self.unread(sampled)).await?;
+        let ranges = in_time(self.unread(sampled)).await?;
         let first = self.read(topic, &ranges).await?;
+        let refusal = |why| Failure::fatal(format!("sinks.{}: topic {topic}: {why}", settings.name));
+        if sampled.may_need_decision
+            && let Some(why) = self.needed_decision(sampled, &first).await?
+        {
+            return Ok(Some(refusal(why)));
+        }
 
         let foreseen =
             sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records))).map_err(refused_ddl)?;
@@ -197,12 +206,9 @@ impl Sampler {
         }
 
         // An old topic may begin with records of another kind.
-        for (_, ends) in &mut ranges {
-            ends.log_start = ends.log_start.max(ends.last_stable - SAMPLED as i64);
-        }
-        let last = self.read(topic, &ranges).await?;
+        let last = self.read(topic, &last_records(ranges)).await?;
         if let Some(why) = misfit.and(failed_check(sink, topic, &last)) {
-            return Ok(Some(Failure::fatal(format!("sinks.{}: topic {topic}: {why}", settings.name))));
+            return Ok(Some(refusal(why)));
         }
 
         let foreseen = sink
@@ -212,6 +218,36 @@ impl Sampler {
         let bad =
             bad.filter(|_| settings.bad_records_max.is_some() && all_bad(altered, settings, &last).is_some());
         Ok(bad.and_then(|(count, bad)| refuse(settings, topic, count, &bad).err()))
+    }
+
+    /// Returns a decision that the next, the last and the oldest records need together. The next ones alone may
+    /// be too few to tell.
+    async fn needed_decision(
+        &self,
+        topic: &SampledTopic,
+        next: &[Part],
+    ) -> Result<Option<Diagnostic>, Failure> {
+        let ends =
+            in_time(async { self.monitor.ends(&topic.places).await.map_err(starts::from_kafka) }).await?;
+        let logs =
+            topic.places.iter().zip(ends).filter_map(|(place, ends)| Some((place.clone(), ends.ok()?)));
+        let logs = Vec::from_iter(logs);
+
+        let find = |samples: &[&[Part]]| {
+            let records = Vec::from_iter(samples.iter().copied().flatten().flat_map(Part::records));
+            self.sink
+                .account(&topic.name, &records)?
+                .diagnostics
+                .into_iter()
+                .find(|one| one.decision.is_some())
+        };
+        let last = self.read(&topic.name, &last_records(logs.clone())).await?;
+        if find(&[next, &last]).is_none() {
+            return Ok(None);
+        }
+
+        let oldest = self.read(&topic.name, &logs).await?;
+        Ok(find(&[next, &last, &oldest]))
     }
 
     /// Returns the unread part of each partition of a topic.
@@ -250,6 +286,14 @@ impl Sampler {
         }
         Ok(parts)
     }
+}
+
+/// Narrows each range to its last records.
+fn last_records(mut ranges: Vec<PartitionRange>) -> Vec<PartitionRange> {
+    for (_, ends) in &mut ranges {
+        ends.log_start = ends.log_start.max(ends.last_stable - SAMPLED as i64);
+    }
+    ranges
 }
 
 /// Leaves out the statement and its fix, which the writer logs when it reaches the record.

@@ -240,6 +240,36 @@ pub(super) fn case(decision: Decision) -> Case {
             prints  {"table":"t","insert":{"doc":{"n":1}}}
         "#]),
 
+        Decision::MissedExclusion => (Setting::Postgres, r#"
+            table   doc jsonb
+            mapping exclude = ["pin", "ssn"]; columns.doc = "value"
+            record  - {"pin":1,"user":{"SSN":2}}
+            provoke 3 oncesink check
+            provoke 3 $RUN
+        "#, &[r#"
+            mapping <<that field, set (exclude = \[.*?\])>>
+            rows    doc => {"user": {}}
+        "#, r#"
+            mapping <<store it, set (exclude = \[.*?\])>>
+            rows    doc => {"user": {"SSN": 2}}
+        "#]),
+
+        Decision::TwofoldExclusion => (Setting::Offline, r#"
+            table   doc jsonb
+            mapping rows = "value.lines"; exclude = ["id", "pin"]; columns.doc = "value"
+            line    {"value":{"id":1,"lines":[{"id":2,"pin":3}]}}
+            provoke 0
+        "#, &[r#"
+            mapping <<the first, set (exclude = \[.*?\])>>
+            prints  {"table":"t","insert":{"doc":{"id":1,"lines":[{}]}}}
+        "#, r#"
+            mapping <<the second, set (exclude = \[.*?\])>>
+            prints  {"table":"t","insert":{"doc":{"lines":[{"id":2}]}}}
+        "#, r#"
+            mapping <<both, set (exclude = \[.*?\])>>
+            prints  {"table":"t","insert":{"doc":{"lines":[{}]}}}
+        "#]),
+
         Decision::UncutValue => (Setting::Offline, r#"
             table   doc bytea
             mapping exclude = ["value.pin"]; columns.doc.from = "value"
