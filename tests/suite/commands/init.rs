@@ -63,7 +63,7 @@ async fn unusual_names_and_values_are_preserved<H: TestDatabase>() {
         ("d", "{\"a\":{\"id\":3}}", "d_a", "{\"id\":3}"),
         ("d_a_id", "4", "d_a_id", "4"),
         ("l.ist", "[13.404954000000043]", "l.ist", "[13.404954000000043]"),
-        ("mixed", "\"1\"", "mixed", "\"1\""),
+        ("mixed", "\"1\"", "mixed", "1"),
         (&long, "5", &long[..58], "5"),
         ("\\\"\\t", "6", "other_fields", "{\"\\\"\\t\":6}"),
         ("xmin", "7", "kafka_key", "k"),

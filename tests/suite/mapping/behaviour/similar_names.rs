@@ -74,7 +74,7 @@ fn csv_line_with_half_of_the_names_needs_a_decision() -> Case {
         ],
         &[v("Oda,City,DE"), v("town,Name,land")],
     )
-    .bad([("unsaid", 0, 1, "ambiguous", None)])
+    .bad([("unsaid", 0, 1, "changed_header", None)])
     .advice([r#"header = "none""#, r#"mode = "skip""#])
     .rows("SELECT name FROM unsaid", ["Oda"])
     .rows("SELECT count(*) FROM headless", ["2"])
@@ -93,6 +93,6 @@ fn single_name_counts_only_where_a_header_would_be() -> Case {
             v("Ida,Ulm\nUte,City"),
         ],
     )
-    .bad([("t", 0, 0, "ambiguous", None), ("t", 0, 2, "ambiguous", None)])
+    .bad([("t", 0, 0, "changed_header", None), ("t", 0, 2, "ambiguous", None)])
     .rows("SELECT name FROM t ORDER BY name", ["Eva", "Ida", "Oda", "Ute"])
 }

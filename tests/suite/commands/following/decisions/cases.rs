@@ -140,7 +140,7 @@ pub(super) fn case(decision: Decision) -> Case {
         "#, r#"
             mapping sql = "INSERT INTO $T VALUES (<<UUID_TO_BIN\(.*?\)>>)"
             provoke 4 $RUN
-            run     <<oncesink reset \S+ --to stored --reason>> swapped --yes
+            run     <<oncesink reset \S+ --to stored --reason>> swapped
             rows    hex(id) => 4A6B3D4E7B1F0C529C8D0E1F2A3B4C5D
         "#, r#"
             mapping <<" in (columns\.\w+)>>.<<as = "utf8">>
