@@ -11,6 +11,7 @@ mod column;
 mod compare;
 mod copy;
 mod handover;
+mod histories;
 mod place;
 mod sink;
 mod source;
@@ -61,6 +62,19 @@ struct Arguments {
     #[arg(long, exclusive = true, num_args = 0.., value_delimiter = ',', value_name = "CASE")]
     #[arg(value_parser = PossibleValuesParser::new(differential::CASES.iter().map(|case| case.name).chain([differential::VALUES])))]
     import: Option<Vec<String>>,
+    /// Only run this many seeded histories, and compare their copies with queries on the source.
+    #[arg(long, value_name = "SEEDS", conflicts_with_all = ["changes", "only", "sample", "source_only"])]
+    histories: Option<u64>,
+    /// The seed of the first history.
+    #[arg(long, default_value_t = 0, requires = "histories")]
+    first_seed: u64,
+    /// Copy the histories only with these variants of the mapping.
+    #[arg(long, requires = "histories", value_delimiter = ',')]
+    #[arg(value_parser = PossibleValuesParser::new(histories::variant_names()))]
+    variants: Vec<String>,
+    /// Keep the captured histories in this file. If it exists, it is read, and Debezium does not run.
+    #[arg(long, requires = "histories", value_name = "FILE")]
+    events: Option<PathBuf>,
 }
 
 #[tokio::main]
@@ -76,6 +90,10 @@ async fn main() -> ExitCode {
 async fn run(arguments: &Arguments) -> Result<Vec<String>, String> {
     if arguments.copy {
         return copy::run().await;
+    }
+    if let Some(count) = arguments.histories {
+        let seeds = arguments.first_seed..arguments.first_seed + count;
+        return histories::run(seeds, &arguments.variants, arguments.events.as_deref()).await;
     }
 
     let (kafka, servers) =

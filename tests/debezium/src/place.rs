@@ -2,8 +2,8 @@
 //! read both if they share a server.
 
 use oncesink_test_support::database::Session;
-use oncesink_test_support::mysql::MysqlServer;
-use oncesink_test_support::postgres::PostgresServer;
+use oncesink_test_support::mysql::{Mysql, MysqlServer};
+use oncesink_test_support::postgres::{Postgres, PostgresServer};
 
 use crate::tables;
 
@@ -51,14 +51,8 @@ impl Servers {
 
     pub(crate) async fn place(&self, kind: Kind, stem: &str) -> Place {
         match kind {
-            Kind::Postgres => {
-                let schema = self.postgres.schema(stem).await;
-                Place { kind, name: schema.name().to_owned(), url: schema.url().to_owned() }
-            }
-            Kind::Mysql => {
-                let database = self.mysql.database(stem).await;
-                Place { kind, name: database.name().to_owned(), url: database.root_url() }
-            }
+            Kind::Postgres => Place::in_postgres(&self.postgres, stem).await,
+            Kind::Mysql => Place::in_mysql(&self.mysql, stem).await,
         }
     }
 }
@@ -70,6 +64,16 @@ pub(crate) struct Place {
 }
 
 impl Place {
+    pub(crate) async fn in_postgres(server: &Postgres, stem: &str) -> Self {
+        let schema = server.schema(stem).await;
+        Self { kind: Kind::Postgres, name: schema.name().to_owned(), url: schema.url().to_owned() }
+    }
+
+    pub(crate) async fn in_mysql(server: &Mysql, stem: &str) -> Self {
+        let database = server.database(stem).await;
+        Self { kind: Kind::Mysql, name: database.name().to_owned(), url: database.root_url() }
+    }
+
     /// Opens a session in which both databases parse and print values as similarly as possible.
     pub(crate) async fn session(&self) -> Session {
         let mut session = Session::open(&self.url).await.expect("a session");
