@@ -34,7 +34,7 @@ pub(crate) async fn find(
     let uncertain: BTreeSet<usize> = plan
         .table_changes
         .iter()
-        .filter(|table_changes| is_uncertain(table_changes))
+        .filter(|table_changes| table_changes.target < targets.len() && is_uncertain(table_changes))
         .map(|table_changes| table_changes.target)
         .collect();
     let mut all: Vec<_> =

@@ -98,8 +98,8 @@ async fn run(
             let done = query(&bound.sql, bound, tx.is_pooled()).execute(tx.sql()).await;
             done.map_err(|error| parsing::failed(table, *column, error))?;
         }
-        WriteStatement::Probe { query: bound, sources } => {
-            let locking = format!("{}{}", bound.sql, table.row_lock());
+        WriteStatement::Probe { query: bound, sources, locks_rows } => {
+            let locking = format!("{}{}", bound.sql, if *locks_rows { table.row_lock() } else { "" });
             let rows = query(&locking, bound, tx.is_pooled()).fetch_all(tx.sql()).await.map_err(|error| {
                 note_rejected_lock(table, &error);
                 failed(Operation::Find.keywords(), table, error)

@@ -161,29 +161,43 @@ fn not_older(table: &Table, column: usize, row: &str, new: &str) -> String {
 
 /// Returns a DELETE for `rows` keys. A key without a row is not an error. Composite keys are joined with OR,
 /// because a row value with `IN (VALUES ..)` would scan the whole table.
-pub(crate) fn delete(table: &Table, key: &[usize], version: Option<usize>, rows: usize) -> String {
+pub(crate) fn delete(
+    table: &Table,
+    key: &[usize],
+    spared: &[usize],
+    version: Option<usize>,
+    rows: usize,
+) -> String {
     let mut sql = format!("DELETE FROM {} AS t WHERE ", table.sql());
-    if let ([column], None) = (key, version) {
+    if let ([column], [], None) = (key, spared, version) {
         let _ = write!(sql, "{} IN ", compared(table, *column));
         values(1, rows, None, &mut sql);
     } else {
         let condition = version.map(|version| format!(" AND {}", not_older(table, version, "t", "?")));
-        let one = format!("({}{})", same_key(table, key, |_| "?".to_owned()), condition.unwrap_or_default());
+        let same = |columns| same_key(table, columns, |_| "?".to_owned());
+        let is_other =
+            if spared.is_empty() { String::new() } else { format!(" AND ({}) IS NOT TRUE", same(spared)) };
+        let one = format!("({}{is_other}{})", same(key), condition.unwrap_or_default());
         let _ = write!(sql, "{}", vec![one; rows].join(" OR "));
     }
     sql
 }
 
-/// Returns a query for the zero-based positions of the keys that have no row.
-pub(crate) fn missing(table: &Table, key: &[usize], rows: usize) -> String {
+/// Returns a query for the zero-based positions of the keys that have no row, or that have one which also
+/// agrees in the `spared` columns.
+pub(crate) fn missing(table: &Table, key: &[usize], spared: &[usize], rows: usize) -> String {
     let mut sql = "WITH k AS (VALUES ".to_owned();
-    values(rows, key.len(), Some(0), &mut sql);
-    let same = same_key(table, key, |nth| format!("k.column{}", nth + 2));
-    let _ = write!(
-        sql,
-        ") SELECT k.column1 FROM k WHERE NOT EXISTS (SELECT 1 FROM {} AS t WHERE {same})",
-        table.sql()
-    );
+    values(rows, key.len() + spared.len(), Some(0), &mut sql);
+    sql += ") SELECT k.column1 FROM k WHERE ";
+
+    let exists = |columns: &[usize]| {
+        let same = same_key(table, columns, |nth| format!("k.column{}", nth + 2));
+        format!("EXISTS (SELECT 1 FROM {} AS t WHERE {same})", table.sql())
+    };
+    if !spared.is_empty() {
+        let _ = write!(sql, "{} OR ", exists(&[key, spared].concat()));
+    }
+    let _ = write!(sql, "NOT {}", exists(key));
     sql
 }
 
@@ -321,8 +335,8 @@ mod tests {
         for key in [&[0][..], &[0, 1], &[1, 0]] {
             for rows in [1, 10, 100] {
                 for sql in [
-                    delete(&table, key, None, rows),
-                    missing(&table, key, rows),
+                    delete(&table, key, &[], None, rows),
+                    missing(&table, key, &[], rows),
                     update(&table, key, &MergeRules::default(), &[0, 1, 2], rows).unwrap(),
                 ] {
                     let plan = file.rows(&format!("EXPLAIN QUERY PLAN {sql}")).await;

@@ -158,9 +158,12 @@ impl StepWriter<'_> {
                 self.execute(rows, &[], |_| Some(format!("DELETE FROM {}", table.sql()))).await?;
             }
             Operation::Delete => {
-                let bound: Vec<usize> = key.iter().copied().chain(merge.version).collect();
-                self.execute(rows, &bound, |rows| Some(statement::delete(table, key, merge.version, rows)))
-                    .await?;
+                let spared = self.step.table_changes.spared_columns();
+                let bound: Vec<usize> = key.iter().chain(spared).copied().chain(merge.version).collect();
+                self.execute(rows, &bound, |rows| {
+                    Some(statement::delete(table, key, spared, merge.version, rows))
+                })
+                .await?;
             }
             operation @ (Operation::Find | Operation::Update) => {
                 let absent = self.absent(rows).await?;
@@ -226,11 +229,14 @@ impl StepWriter<'_> {
     /// Returns the rows whose keys are not in the table.
     async fn absent<'p>(&mut self, mut rows: &[StepRow<'p>]) -> Result<Vec<StepRow<'p>>, SinkError> {
         let TableChanges { table, key, .. } = self.step.table_changes;
+        let spared = self.step.table_changes.spared_columns();
+        let bound = [key, spared].concat();
+
         let mut absent = Vec::new();
         while !rows.is_empty() {
-            let (chunk, rest) = rows.split_at(self.rows_of_next(rows.len(), key.len())?);
-            let sql = statement::missing(table, key, chunk.len());
-            let found = sqlx::query_with(AssertSqlSafe(sql), self.arguments(chunk, key)?)
+            let (chunk, rest) = rows.split_at(self.rows_of_next(rows.len(), bound.len())?);
+            let sql = statement::missing(table, key, spared, chunk.len());
+            let found = sqlx::query_with(AssertSqlSafe(sql), self.arguments(chunk, &bound)?)
                 .fetch_all(self.tx.sql())
                 .await;
             for position in found.map_err(|error| self.failed(error))? {

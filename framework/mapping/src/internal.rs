@@ -13,7 +13,7 @@ pub use crate::value::digit::boolean_or_digit;
 pub use crate::verify::access::statement_access;
 pub use crate::verify::destination::DestinationTable;
 pub use crate::verify::row_change::{
-    Amount, ChangeAction, ChangeVersion, EncodedCell, EncodedRow, RecordChanges, RowChange,
+    Amount, ChangeAction, ChangeVersion, EncodedCell, EncodedRow, RecordChanges, RecordKeyRule, RowChange,
 };
 pub use crate::verify::scratch::inserts;
 

@@ -18,6 +18,7 @@ use crate::sink::TableChanges;
 pub(super) fn keys_max(table_changes: &TableChanges, operation: Operation) -> usize {
     let merge = table_changes.changes.merge();
     match operation {
+        _ if !table_changes.spared_columns().is_empty() => 64,
         Operation::Lock if table_changes.key.len() == 1 => 500,
         Operation::Delete if merge.version.is_none() && table_changes.key.len() == 1 => 500,
         // CASE would convert the results of an expression to a common type.
@@ -56,6 +57,29 @@ impl<'p> SqlBuilder<'p> {
         write!(self, " FROM {table}");
         self.filter(rows, None);
         self.push(" FOR UPDATE");
+    }
+
+    /// Appends a query for the position of each change that has rows, but not its own. The search for the
+    /// others may lack an index, so it runs only if some own row is missing.
+    pub(super) fn find_other_rows(&mut self, rows: &[StepRow<'p>]) {
+        let table = self.table_changes.table.sql();
+        let is_own_row = |sql: &mut Self| {
+            sql.list(" OR ", rows, |sql, row| {
+                sql.has_key(*row);
+                sql.push(" AND ");
+                sql.has_values(*row, sql.table_changes.spared_columns());
+            });
+        };
+
+        self.push("SELECT ");
+        self.position(rows);
+        write!(self, " AS oncesink_position FROM {table} WHERE (SELECT COUNT(*) FROM {table} WHERE ");
+        is_own_row(self);
+        write!(self, ") < {} AND (", rows.len());
+        self.list(" OR ", rows, |sql, row| sql.has_key(*row));
+        self.push(") GROUP BY oncesink_position HAVING NOT MAX(");
+        is_own_row(self);
+        self.push(")");
     }
 
     /// Appends a statement that locks one row, and stores a column in a variable. Without a row, it stores
@@ -126,20 +150,27 @@ impl<'p> SqlBuilder<'p> {
         self.filter(rows, merge.version_among(&changed));
     }
 
-    /// Appends a WHERE clause that selects the rows with these keys, unless they have a newer version.
+    /// Appends a WHERE clause that selects the rows with these keys, unless they are spared or have a newer
+    /// version.
     pub(super) fn filter(&mut self, rows: &[StepRow<'p>], version: Option<usize>) {
         let TableChanges { table, key, .. } = self.table_changes;
         let text_version = version.filter(|version| is_text(table, *version));
+        let spared = self.table_changes.spared_columns();
 
         self.push(" WHERE (");
         match (&key[..], version.filter(|_| text_version.is_none())) {
-            ([column], None) => {
+            ([column], None) if spared.is_empty() => {
                 write!(self, "{} IN (", name(table, *column));
                 self.list(",", rows, |sql, row| sql.operand(*row, *column));
                 self.push(")");
             }
             (_, version) => self.list(" OR ", rows, |sql, row| {
                 sql.has_key(*row);
+                if !spared.is_empty() {
+                    sql.push(" AND (");
+                    sql.has_values(*row, spared);
+                    sql.push(") IS NOT TRUE");
+                }
                 if let Some(version) = version {
                     let mut new = Self::new(sql.table_changes, false);
                     new.operand(*row, version);
@@ -211,8 +242,12 @@ impl<'p> SqlBuilder<'p> {
     }
 
     fn has_key(&mut self, row: StepRow<'p>) {
-        let TableChanges { table, key, .. } = self.table_changes;
-        self.list(" AND ", key, |sql, column| {
+        self.has_values(row, &self.table_changes.key);
+    }
+
+    fn has_values(&mut self, row: StepRow<'p>, columns: &[usize]) {
+        let table = &*self.table_changes.table;
+        self.list(" AND ", columns, |sql, column| {
             write!(sql, "{} = ", name(table, *column));
             sql.operand(row, *column);
         });

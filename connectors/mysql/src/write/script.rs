@@ -226,8 +226,15 @@ impl<'p> Script<'p> {
     /// is missing, so a row without any is left out.
     fn add_find(&mut self, step: &'p Step<'p>, rows: &[StepRow<'p>]) -> Result<(), Failure> {
         let needed: Vec<StepRow<'p>> = rows.iter().copied().filter(|row| !row.sources.is_empty()).collect();
-        let rows_max = self.keys_max(step.table_changes, Operation::Find);
-        for (rows, command) in self.build(step, &needed, rows_max, &SqlBuilder::find)? {
+        let commands = if step.table_changes.spared_columns().is_empty() {
+            self.build(step, &needed, self.keys_max(step.table_changes, Operation::Find), &SqlBuilder::find)?
+        } else {
+            // This query locks nothing, so a scan for many keys is better than one for each.
+            let rows_max = by_key::keys_max(step.table_changes, Operation::Find);
+            self.build(step, &needed, rows_max, &SqlBuilder::find_other_rows)?
+        };
+
+        for (rows, command) in commands {
             self.add(step, command, Check::Found(rows.iter().map(|row| row.sources).collect()));
         }
         Ok(())

@@ -52,7 +52,9 @@ impl<'c> BlockBuilder<'c> {
     pub(crate) fn add(&mut self, step: &'c Step<'c>, row: StepRow<'c>) {
         let table = &step.table_changes.table;
         let used = match step.operation {
-            Operation::Lock | Operation::Find => &step.table_changes.key,
+            Operation::Lock | Operation::Find if step.table_changes.spared_columns().is_empty() => {
+                &step.table_changes.key
+            }
             _ => &row.group.columns,
         };
         let id = self.kinds.len();

@@ -5,13 +5,13 @@
 
 use oncesink_sql::internal::collected::merge_in_postgres;
 use oncesink_sql::internal::dialect::POSTGRES_TEXT_FUNCTIONS;
-use oncesink_sql::internal::sink::StepRow;
+use oncesink_sql::internal::sink::{MissingRow, StepRow};
 use oncesink_sql::internal::text_version;
 use oncesink_sql::plan::{AcceptedValueKind, MergeRules, Mode};
 
-use super::partitioned::LookupForm;
+use super::partitioned::{LookupForm, as_single_row};
 use super::taken_ids::IgnoredConflicts;
-use super::{RowSource, WriteStatement, expression, single_row};
+use super::{BoundStatement, RowSource, StatementReuse, WriteStatement, expression, single_row};
 use crate::catalog::Table;
 use crate::quote;
 use crate::sink::{Run, TableChanges};
@@ -50,11 +50,12 @@ fn joined(run: &Run<'_>, beginning: &str) -> Vec<WriteStatement> {
     let statement = |rows| {
         let source = RowSource::for_lookup(run.step.table_changes, rows, &run.columns, LookupForm::Join);
         let sql = format!(
-            "{beginning} {} AS k ({}) WHERE {}{}{}",
+            "{beginning} {} AS k ({}) WHERE {}{}{}{}",
             source.from(),
             expression::aliases(table, changes.merge(), &run.columns),
             source.same_key(run.step.table_changes),
             key_filter(run),
+            unless_own_row(run.step.table_changes, column_of(table, "k")),
             unless_older(table, changes.merge(), &run.columns, "AND", column_of(table, "k"))
         );
         WriteStatement::Bound(source.bound(sql))
@@ -161,7 +162,45 @@ pub(super) fn unless_only_key(
 /// Selects the positions of the keys that have a row in the table `t`.
 pub(super) fn probes(run: &Run<'_>) -> Vec<WriteStatement> {
     let TableChanges { table, key, .. } = run.step.table_changes;
+    if !run.step.table_changes.spared_columns().is_empty() {
+        let chunks = run.rows.chunks(RowSource::rows_max(table, &run.columns));
+        return chunks.map(|rows| probe_for_other_rows(run, rows)).collect();
+    }
     run.rows.chunks(RowSource::rows_max(table, key)).map(|rows| probe(run, rows)).collect()
+}
+
+/// Selects the positions of the changes that meet [`has_only_other_rows`].
+fn probe_for_other_rows(run: &Run<'_>, rows: &[StepRow<'_>]) -> WriteStatement {
+    let table = &*run.step.table_changes.table;
+    let source = RowSource::new(table, rows, &run.columns);
+
+    // The planner charges each row for both searches, and would then read the whole table or compile the
+    // statement. A plan that is reused may date from an empty table.
+    let sql = format!(
+        "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") WHERE {} ORDER BY 1",
+        as_single_row(&source.numbered()),
+        quote::list(table.names(&run.columns)),
+        has_only_other_rows(run.step.table_changes, column_of(table, "k"))
+    );
+    let query = BoundStatement { prepared: StatementReuse::Once, ..source.bound(sql) };
+    WriteStatement::Probe { query, sources: sources_of(run, rows), locks_rows: false }
+}
+
+/// Returns the condition that a change has rows, but not its own. The search for the others may lack an index,
+/// so it runs only if the own row is missing.
+pub(super) fn has_only_other_rows(table_changes: &TableChanges, new: impl Fn(usize) -> String) -> String {
+    let TableChanges { table, key, .. } = table_changes;
+    let rows = format!("SELECT FROM {} AS t WHERE {}", table.sql(), same_key(table, key, &new));
+    let is_own = same_key(table, table_changes.spared_columns(), &new);
+    format!("(CASE WHEN EXISTS ({rows} AND {is_own}) THEN false ELSE EXISTS ({rows}) END)")
+}
+
+/// Returns the condition that spares the own row of a change. It starts with AND, unless it is empty.
+pub(super) fn unless_own_row(table_changes: &TableChanges, new: impl Fn(usize) -> String) -> String {
+    match table_changes.spared_columns() {
+        [] => String::new(),
+        spared => format!(" AND ({}) IS NOT TRUE", same_key(&table_changes.table, spared, new)),
+    }
 }
 
 fn probe(run: &Run<'_>, rows: &[StepRow<'_>]) -> WriteStatement {
@@ -174,11 +213,16 @@ fn probe(run: &Run<'_>, rows: &[StepRow<'_>]) -> WriteStatement {
         table.sql(),
         source.same_key(run.step.table_changes)
     );
+    WriteStatement::Probe { query: source.bound(sql), sources: sources_of(run, rows), locks_rows: true }
+}
+
+/// Pairs the position of each row with its records.
+fn sources_of(run: &Run<'_>, rows: &[StepRow<'_>]) -> Vec<(i32, MissingRow)> {
     let mut sources = Vec::new();
     for (row, position) in rows.iter().zip(1..) {
         sources.extend(row.sources.iter().map(|record| (position, (run.step.changes_index, *record))));
     }
-    WriteStatement::Probe { query: source.bound(sql), sources }
+    sources
 }
 
 /// Returns the SET assignments for the given columns, except for key and identity columns. An `optional`

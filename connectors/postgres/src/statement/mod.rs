@@ -45,7 +45,7 @@ pub(crate) enum WriteStatement {
     WithLookup(BoundStatement),
     /// A query that takes a list of keys, and returns the positions of those that have a row. `sources` pairs
     /// each position with the records that are bad if its row is missing.
-    Probe { query: BoundStatement, sources: Vec<(i32, MissingRow)> },
+    Probe { query: BoundStatement, sources: Vec<(i32, MissingRow)>, locks_rows: bool },
     /// A query that only parses the values of a column, to find out whether the server accepts them.
     Parse { column: usize, query: BoundStatement },
 }

@@ -117,10 +117,16 @@ impl RowStatements<'_> {
             // Use DELETE, because TRUNCATE would wait for all readers and hide the rows from older snapshots.
             (Operation::Truncate, _) => only(format!("DELETE FROM {}", table.sql())),
             (Operation::Delete, _) => {
-                let delete = format!("DELETE {}{}", self.own_row(), self.unless_older());
+                let spared = by_key::unless_own_row(self.step.table_changes, |column| self.new_value(column));
+                let delete = format!("DELETE {}{spared}{}", self.own_row(), self.unless_older());
                 RowCommands { finds_partition: self.finds_partition(), ..only(delete) }
             }
             (Operation::Lock, _) => self.look_up(None, None),
+            (Operation::Find, _) if !self.step.table_changes.spared_columns().is_empty() => {
+                let is_found =
+                    by_key::has_only_other_rows(self.step.table_changes, |column| self.new_value(column));
+                RowCommands { if_missing: report, ..only(format!("PERFORM 1 WHERE {is_found}")) }
+            }
             (Operation::Find | Operation::Update, _) => self.look_up(self.update(), report),
             (Operation::UpdateOrInsert, _) => self.look_up(self.update(), Some(self.insert(&[]))),
             (Operation::Insert | Operation::Custom, _) => self.upsert(),

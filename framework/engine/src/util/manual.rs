@@ -63,6 +63,7 @@ sections! {
     TRUNCATE_EVENTS: "guides/debezium.md", Heading("Truncate events");
     COMPACTED_TOPICS: "guides/debezium.md", Heading("Compacted topics");
     FILTERING_CHANGE_EVENTS: "guides/debezium.md", Heading("Filtering change events");
+    LONGER_KEYS: "guides/debezium.md", Heading("Keys that the source does not have");
     CONDITIONS: "guides/filtering-and-routing.md", Heading("Conditions");
     PLACEHOLDERS: "guides/filtering-and-routing.md", Heading("Placeholders");
     RECORDS_WITHOUT_ROWS: "guides/filtering-and-routing.md", Heading("Records without rows");

@@ -1,5 +1,7 @@
 //! The changes that a batch makes to one target table, in the form that connectors read.
 
+use oncesink_engine::internal::Decision;
+
 use super::order::{ChangeSequence, WriteOrder};
 use crate::map::merge::MergeRules;
 use crate::row::groups::{RowGroup, RowGroups, RowPosition};
@@ -58,6 +60,31 @@ impl SequencedRow {
     }
 }
 
+/// How some changes find their rows, if that is not by the key of their target.
+///
+/// A row is *own* if it agrees with a change in both lists of columns. Unless `spared` is empty, a delete
+/// leaves its own row, and a lookup finds nothing if its own row exists.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct RowSearch {
+    /// The columns that a row must agree in. Several rows can.
+    pub(crate) key: Vec<usize>,
+    pub(crate) spared: Vec<usize>,
+}
+
+impl RowSearch {
+    /// Returns a search by `key`, whose own row also agrees in the columns `own`.
+    pub(crate) fn new(key: &[usize], own: &[usize]) -> Self {
+        Self {
+            key: key.to_vec(),
+            spared: own.iter().copied().filter(|column| !key.contains(column)).collect(),
+        }
+    }
+
+    pub(crate) fn columns(&self) -> Vec<usize> {
+        [&self.key[..], &self.spared].concat()
+    }
+}
+
 /// The changes to write to one target table: first the deletes, then the rows of each group.
 #[derive(Debug)]
 pub struct Changes {
@@ -88,8 +115,10 @@ pub struct Changes {
     pub(crate) is_statement: bool,
     /// Whether some record of the batch has several steps.
     pub(crate) has_multi_step_record: bool,
-    /// Whether the rows of `before` must not exist. Such changes have nothing else.
-    pub(crate) expects_no_rows: bool,
+    /// If the rows of `before` must not exist, the decision that their records otherwise need. Such changes
+    /// have nothing else.
+    pub(crate) lookup: Option<Decision>,
+    pub(crate) search: Option<RowSearch>,
     /// Whether some record of the batch has an [inferred](crate::route::step::StepKind) delete.
     pub(crate) has_inferred_delete: bool,
     /// See [`Changes::keeps_spellings_apart`].
@@ -150,7 +179,8 @@ impl Changes {
             has_harmless_triggers: false,
             first_row_wins: false,
             is_statement: false,
-            expects_no_rows: false,
+            lookup: None,
+            search: None,
             has_inferred_delete: false,
             keeps_spellings_apart: false,
             stage: 0,
@@ -209,11 +239,15 @@ impl Changes {
     pub(crate) fn merge_rows(&mut self, columns: usize, rows: &[RowPosition], key: &[usize]) -> RowPosition {
         let merged = self.groups.merge(columns, rows, key);
 
-        // The merged row may have begun a new group, and each group needs its own selections.
+        self.select_new_groups();
+        merged
+    }
+
+    /// Gives each group its own selections, after a row may have begun a new one.
+    pub(crate) fn select_new_groups(&mut self) {
         for selections in [&mut self.rows, &mut self.updates] {
             selections.resize_with(self.groups.groups().len(), Default::default);
         }
-        merged
     }
 
     /// Returns the rows that a set has selected from a group.

@@ -76,6 +76,7 @@ fn route<T: Table>(
     refuse_options(&[("newer with a text column", has_text_version)])?;
 
     mapping.can_find_rows = false;
+    mapping.check_moved_rows()?;
     Ok(TableRoute::Write(Box::new(mapping)))
 }
 

@@ -19,7 +19,7 @@
 //! Invariant: the tables end up as if the records were applied one by one.
 
 mod current;
-mod lookups;
+mod preceding;
 mod target;
 
 use oncesink_engine::internal::unknown_fields::UnknownFieldCounts;
@@ -334,29 +334,37 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         let pending = PendingStep { step, row, topic, mapping, target, from, sequence, removes_rows };
 
         self.has_inferred_delete |= step.is_inferred_delete();
-        if step.action == RowAction::ExpectNoRow {
-            return self.add_lookup(&pending);
+        if step.action != RowAction::ExpectNoRow {
+            self.has_nanoseconds |= row.has_nanoseconds;
+            if let Some(keys) = &mut self.merged_keys {
+                keys.add(topic, step, row);
+            }
         }
 
-        self.has_nanoseconds |= row.has_nanoseconds;
-        if let Some(keys) = &mut self.merged_keys {
-            keys.add(topic, step, row);
+        match step.action {
+            _ if !row.record_key.is_empty() => self.add_step_with_record_key(&pending),
+            RowAction::ExpectNoRow => self.add_lookup(&pending),
+            _ => self.add_to_stage(&pending),
         }
+    }
 
-        if self.current.must_end_before(&pending)? {
+    #[inline]
+    fn add_to_stage(&mut self, pending: &PendingStep<'_, '_, 'm, T>) -> RecordResult {
+        let PendingStep { step, from, sequence, removes_rows, .. } = *pending;
+        if self.current.must_end_before(pending)? {
             self.end_stage();
         }
 
         if step.action == RowAction::Truncate {
             // A truncation is always the first step of its target in a stage.
-            self.current.open_pass(&pending, 0).passes[0].truncate(from, sequence);
+            self.current.open_pass(pending, 0).passes[0].truncate(from, sequence);
             return Ok(());
         }
 
         // The step must not run before an earlier change of its key, so it begins in the pass of that change.
-        let index = self.current.pass_of_previous_change(&pending, self.equal_keys);
+        let index = self.current.pass_of_previous_change(pending, self.equal_keys);
         let pass = PassChoice { index, follows_pinned_write: false };
-        if removes_rows { self.add_delete(&pending, pass) } else { self.add_write(&pending, pass) }
+        if removes_rows { self.add_delete(pending, pass) } else { self.add_write(pending, pass) }
     }
 
     /// Adds a write to the chosen pass. If that refuses it, the next pass takes it, because a pass accepts
@@ -483,8 +491,12 @@ pub(crate) fn missing_row_action<T: Table>(
         columns.all(|(index, column)| !column.required || row.carries(index))
     };
 
-    if step.kind == StepKind::HiddenDelete {
+    if matches!(step.kind, StepKind::HiddenDelete | StepKind::Removal) {
         // The condition of the mapping may exclude the row.
+        return MissingRowAction::Skip;
+    }
+    if step.action == RowAction::Delete && !row.record_key.is_empty() {
+        // The key of the new row could have defaults in place of the old values.
         return MissingRowAction::Skip;
     }
     if step.action == RowAction::Delete {

@@ -34,9 +34,9 @@ pub(crate) use condition::FoundField;
 pub(crate) use field_path::FieldPath;
 pub use section::TableMappingSection;
 pub(crate) use section::{
-    KeyFrom, NullRowsAction, TombstoneAction, TruncateAction, UnknownFields, WriteMode,
+    KeyFrom, MovedRowsAction, NullRowsAction, TombstoneAction, TruncateAction, UnknownFields, WriteMode,
 };
-pub(crate) use when::{CsvFields, FilterInput, RecordFilter};
+pub(crate) use when::{CsvFields, FieldTest, FilterInput, RecordFilter};
 
 use crate::config::naming::FieldNaming;
 use crate::config::template::{ANY_TOPIC, TableName};

@@ -62,6 +62,8 @@ pub struct TableMappingSection {
     pub(crate) delete_when: Option<RecordFilter>,
     /// Whether `partitioned_by_table` is set.
     pub(crate) is_partitioned_by_table: bool,
+    /// What a copy does with a row that has left its filter, or that has another key than its event.
+    pub(crate) moved_rows: Option<MovedRowsAction>,
     /// The column that a soft delete sets, or that marks the row of a [written](Self::writes_tombstones)
     /// tombstone.
     pub(crate) soft: Option<Located<String>>,
@@ -173,6 +175,14 @@ pub(crate) enum UnknownFields {
 pub(crate) enum NullRowsAction {
     Keep,
     Delete,
+}
+
+/// The values of the option `moved_rows`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum MovedRowsAction {
+    Remove,
+    Keep,
 }
 
 /// The values of the option `source_cascades`.

@@ -45,6 +45,37 @@ pub(crate) struct CsvFields<'t> {
     pub(crate) texts: Vec<&'t str>,
 }
 
+/// One condition of a filter. A field that it cannot read or compare does not meet it.
+#[derive(Clone, Copy)]
+pub(crate) struct FieldTest<'f> {
+    pub(crate) path: &'f FieldPath,
+    condition: &'f Condition,
+}
+
+impl FieldTest<'_> {
+    pub(crate) fn is_met(self, input: FilterInput<'_, '_>) -> bool {
+        input.find(self.path).is_ok_and(|found| self.result(found, input) == Some(true))
+    }
+
+    /// Returns whether the condition is met if the record has this JSON at its path.
+    pub(crate) fn is_met_by(self, node: Option<JsonNode<'_>>, input: FilterInput<'_, '_>) -> bool {
+        self.result(node.and_then(FoundField::of_node), input) == Some(true)
+    }
+
+    pub(crate) fn is_about_existence(self) -> bool {
+        matches!(self.condition, Condition::Exists(_) | Condition::IsSet)
+    }
+
+    /// Returns `None` if a numeric bound meets a field that is not a number.
+    #[inline]
+    fn result(self, mut found: Option<FoundField<'_>>, input: FilterInput<'_, '_>) -> Option<bool> {
+        if matches!(self.condition, Condition::IsSet) {
+            found.take_if(|found| found.is_absent(input.typed_marks.contains(self.path), input.is_debezium));
+        }
+        self.condition.is_met_by(found.as_ref(), input.is_debezium)
+    }
+}
+
 impl TryFrom<BTreeMap<String, Value>> for RecordFilter {
     type Error = String;
 
@@ -72,6 +103,10 @@ impl RecordFilter {
 
     pub(crate) fn field_paths(&self) -> impl Iterator<Item = &FieldPath> {
         self.0.iter().map(|(place, _)| place)
+    }
+
+    pub(crate) fn tests(&self) -> impl Iterator<Item = FieldTest<'_>> {
+        self.0.iter().map(|(path, condition)| FieldTest { path, condition })
     }
 
     /// Returns whether the filter reads the record's value or its schema, which a tombstone does not have.
@@ -171,11 +206,7 @@ impl RecordFilter {
                 continue;
             }
 
-            let mut found = input.find(place)?;
-            if matches!(condition, Condition::IsSet) {
-                found.take_if(|found| found.is_absent(input.typed_marks.contains(place), input.is_debezium));
-            }
-            match condition.is_met_by(found.as_ref(), input.is_debezium) {
+            match (FieldTest { path: place, condition }).result(input.find(place)?, input) {
                 Some(true) => {}
                 Some(false) => return Ok(false),
                 // Another condition may still show that the record is of a kind whose field means something

@@ -204,6 +204,7 @@ impl<T: Table> Mapping<T> {
                 .iter()
                 .flat_map(|key| &mapping.sources[*key])
                 .any(|source| mapping.is_in_before(source));
+        mapping.check_moved_rows()?;
         mapping.flatten = RowFlattener::new(&mapping);
         mapping.merge = MergeRules::from_mapping(&mapping)?;
         // An explicit `unknown_fields` still applies to the old values, of which only the keys are read.

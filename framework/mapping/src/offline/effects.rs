@@ -51,11 +51,20 @@ impl<T: Table> TopicMappings<T> {
         let mut effects = Vec::new();
         let arena = RecordArena::default();
         let outcome = RecordReader::new(self.topic(record.topic())?, &arena).read(record, |step, row| {
+            // Only the database knows whether a record outside the filter has a row.
+            if step.kind == StepKind::Removal && step.action == RowAction::ExpectNoRow {
+                return Ok(());
+            }
+
             let mapping = step.mapping;
             let mut effect = RowEffect {
                 table: name(mapping, record),
                 verb: match (step.action, row.omitted_required) {
-                    (RowAction::Write, _) if step.kind == StepKind::HiddenDelete => Mode::Update.name(),
+                    (RowAction::Write, _)
+                        if matches!(step.kind, StepKind::HiddenDelete | StepKind::Removal) =>
+                    {
+                        Mode::Update.name()
+                    }
                     (RowAction::Write, Some(_)) => Mode::Update.name(),
                     (action, _) => action_name(mapping, action),
                 },

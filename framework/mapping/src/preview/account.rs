@@ -33,7 +33,7 @@ use crate::map::source::ColumnSource;
 use crate::replica::binlog::SampledChanges;
 use crate::replica::source::lost_cascades;
 use crate::route::router::RecordRouter;
-use crate::route::step::{RowAction, RowStep};
+use crate::route::step::{RowAction, RowStep, StepKind};
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
@@ -195,7 +195,7 @@ impl<'r> TopicSample<'r> {
         for record in records.iter().take(record_limit) {
             // Errors are ignored here, because a bad record is reported when it is written.
             let _ = router.route(record, &mut |step| {
-                if is_beyond_element_limit(step) {
+                if is_beyond_element_limit(step) || step.kind == StepKind::Removal {
                     return Ok(());
                 }
 

@@ -176,6 +176,9 @@ impl<'b> TouchedRows<'b> {
             self.has_statement = true;
         } else if !mapping.key.is_empty() {
             let identity = row_identity(step, row)?;
+            if !row.record_key.is_empty() {
+                self.overwritten.push(identity_by(&row.record_key, step, row)?);
+            }
 
             // The stored version decides only if no delete or snapshot can remove it.
             if let Some(version) = &row.version
@@ -220,9 +223,17 @@ fn row_identity<T: Table>(
     step: &RowStep<'_, '_, T>,
     row: &RowBuilder<'_>,
 ) -> Result<Vec<u8>, Box<BadRecord>> {
+    identity_by(&step.mapping.key, step, row)
+}
+
+fn identity_by<T: Table>(
+    columns: &[usize],
+    step: &RowStep<'_, '_, T>,
+    row: &RowBuilder<'_>,
+) -> Result<Vec<u8>, Box<BadRecord>> {
     let table = &step.mapping.table;
     let mut identity = table.sql().into_bytes();
-    for column in &step.mapping.key {
+    for column in columns {
         table.loose_key_form(*column, &row.encoded(step, *column)?.unwrap_or_default(), &mut identity);
         identity.extend(identity.len().to_be_bytes());
     }

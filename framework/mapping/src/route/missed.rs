@@ -3,6 +3,8 @@
 //! For example, `when."value.region" = "eu"` takes the flattened events of some rows. The source may not log
 //! the old values of a deleted row, so its delete has a null, a 0 or an empty string in `region`. Such a
 //! field is *blank*, and such a delete is *hidden*. A truncate has neither a row nor a key.
+//!
+//! [`super::moved`] finds the hidden deletes of the copies that watch their filters.
 
 use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::path::Path;
@@ -29,7 +31,7 @@ fn top_level_field(path: &FieldPath) -> Option<&str> {
 }
 
 /// Returns whether a path can be in the row of a flattened event, whose own fields begin with `__`.
-fn is_in_flat_row(path: &FieldPath) -> bool {
+pub(super) fn is_in_flat_row(path: &FieldPath) -> bool {
     top_level_field(path).is_some_and(|name| !name.starts_with("__"))
 }
 
@@ -40,14 +42,14 @@ fn is_in_key_or_row(path: &FieldPath) -> bool {
 }
 
 /// Returns whether a field is missing or null, or has the default value of its type.
-fn is_blank(input: FilterInput<'_, '_>, path: &FieldPath) -> bool {
+pub(super) fn is_blank(input: FilterInput<'_, '_>, path: &FieldPath) -> bool {
     input
         .written_at(path)
         .is_none_or(|text| PLACEHOLDERS.contains(&&*text) || ["", "[]", "{}"].contains(&&*text))
 }
 
 /// Returns whether a condition tests the operation of a change event.
-fn tests_operation(when: &RecordFilter) -> bool {
+pub(super) fn tests_operation(when: &RecordFilter) -> bool {
     when.field_paths().filter_map(top_level_field).any(|name| ["op", "__op", DELETED].contains(&name))
 }
 
@@ -87,19 +89,24 @@ impl<T: Table> TopicRoutes<T> {
         takers
     }
 
-    /// Returns the indices of the mappings that a value misses as a hidden delete. No mapping must have taken
-    /// it.
+    /// Returns the indices of the mappings that a value misses as a hidden delete, and that do not watch their
+    /// filters. No mapping must have taken it.
     pub(super) fn takers_of_hidden_delete(&self, input: FilterInput<'_, '_>) -> Vec<usize> {
         let event = input.value.map(|value| ChangeEvent::read(value, input.key.as_ref().ok()));
         if !matches!(event, Some(Ok(ChangeEvent::Delete(Some(RowLocation::TopLevel))))) {
             return Vec::new();
         }
 
-        let takers = self.takers_without(input, |path| is_in_flat_row(path) && is_blank(input, path));
+        let is_in_key = |path: &FieldPath| {
+            top_level_field(path).zip(input.key.as_ref().ok()).is_some_and(|(name, key)| key.has_field(name))
+        };
+        let takers = self
+            .takers_without(input, |path| is_in_flat_row(path) && !is_in_key(path) && is_blank(input, path));
         let deletes = |mapping: &Mapping<T>| {
             let applies = mapping.section.has_deleting_records() || mapping.has_column_for_delete_mark();
             let events = mapping.section.events;
             mapping.section.is_copy()
+                && !mapping.watches_filter()
                 && !events.keeps_flat_rows()
                 && !events.skips_deletes()
                 && (applies || events.writes_deletes())
@@ -184,7 +191,7 @@ impl<T: Table> RowStep<'_, '_, T> {
     /// Returns this step as a hidden delete, or notes a doubt if it cannot be applied.
     #[cold]
     pub(super) fn into_hidden_delete(self) -> Option<Self> {
-        let step = Self { kind: StepKind::HiddenDelete, ..self };
+        let step = Self { kind: StepKind::HiddenDelete, ..self }.unless_key_is_missing();
         let mapping = step.mapping;
 
         let obstacle = match mapping.surroundings.other_topic.get() {

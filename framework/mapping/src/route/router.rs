@@ -13,6 +13,7 @@ use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::doubt::Doubt;
 use super::envelopes::Payloads;
+use super::moved::{Miss, MissCause};
 use super::step::{Inference, RecordResult, RoutedValue, RowAction, RowStep};
 use super::topic::{TableRoute, TopicRoutes};
 use crate::config::{CsvFields, FilterInput};
@@ -58,10 +59,14 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
     filters_change_events: bool,
     /// Whether a skip without a condition can take a `TRUNCATE` from Canal.
     may_skip_truncates: bool,
-    /// Whether a lone tombstone is never bad, as if the partition were read from its beginning.
-    accepts_lone_tombstones: bool,
+    /// The result of [`TopicRoutes::filtered_copies`].
+    filtered_copies: Vec<usize>,
+    /// Whether the sink has written the records, so that none of them has met a row that it must not meet.
+    has_written_records: bool,
     /// The indices of the mappings that take the current value, in the order of their steps.
     matched: Vec<usize>,
+    /// The mappings that do not take the current value, although they may have its row.
+    misses: Vec<Miss<'b>>,
     doubt: Doubt,
 }
 
@@ -95,16 +100,18 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
                 && topic
                     .mappings()
                     .any(|mapping| !mapping.section.is_debezium && mapping.section.when.reads_value()),
-            accepts_lone_tombstones: false,
+            filtered_copies: topic.filtered_copies(),
+            has_written_records: false,
             matched: Vec::new(),
+            misses: Vec::new(),
             doubt: Doubt::default(),
         }
     }
 
     /// Returns a router for records that the sink has written. If one of them is a lone tombstone that cannot
-    /// delete, it has changed nothing.
+    /// delete, or is outside a filter without `moved_rows`, it has changed nothing.
     pub(crate) fn for_written_records(topic: &'t TopicRoutes<T>, arena: &'b RecordArena) -> Self {
-        Self { accepts_lone_tombstones: true, ..Self::new(topic, arena) }
+        Self { has_written_records: true, ..Self::new(topic, arena) }
     }
 
     /// Makes the message about each record also cover the earlier ones, where one answer can do that.
@@ -198,6 +205,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         let input = &RoutedValue {
             topic,
             matched: &[],
+            misses: &[],
             delete_count: 0,
             record,
             value: None,
@@ -322,7 +330,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             // Parent tables are configured first, but child rows must be deleted before their parents.
             self.matched.reverse();
             if self.is_lone_tombstone(record, key) {
-                let may_be_bad = !self.accepts_lone_tombstones && !record.is_read_from_beginning();
+                let may_be_bad = !self.has_written_records && !record.is_read_from_beginning();
                 inference = Inference::LoneTombstone { may_be_bad };
             }
         } else if self.has_delete_conditions {
@@ -330,12 +338,16 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         }
         if value.is_some() && self.filters_change_events {
             missed_by_truncate = topic.takers_of_missed_truncate(input, &self.matched);
-            inference = self.match_hidden_delete(input);
+        }
+        self.misses.clear();
+        if value.is_some() && (self.filters_change_events || !self.filtered_copies.is_empty()) {
+            self.find_misses(input);
         }
 
         let routed = RoutedValue {
             topic,
             matched: &self.matched,
+            misses: &self.misses,
             delete_count,
             record,
             value,
@@ -407,18 +419,22 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         !value.is_some_and(|value| matches!(ChangeEvent::read(&value, None), Ok(ChangeEvent::Delete(_))))
     }
 
-    /// Gives a hidden delete that no mapping takes to those that it has missed.
-    fn match_hidden_delete(&mut self, input: FilterInput<'_, 'b>) -> Inference {
-        if self.matched.iter().any(|index| self.topic.sections[*index].mapping().is_some()) {
-            return Inference::None;
+    /// Fills `misses` for a change event.
+    fn find_misses(&mut self, input: FilterInput<'_, 'b>) {
+        let topic = self.topic;
+        let (matched, misses) = (&mut self.matched, &mut self.misses);
+        topic.apply_filters(&self.filtered_copies, input, self.has_written_records, matched, misses);
+
+        let writes = |index: &usize| topic.sections[*index].mapping().is_some();
+        if self.filters_change_events && !matched.iter().any(writes) {
+            let takers = topic.takers_of_hidden_delete(input).into_iter();
+            misses.extend(takers.map(|section| Miss { section, cause: MissCause::HiddenDelete }));
         }
 
-        let takers = self.topic.takers_of_hidden_delete(input);
-        if takers.is_empty() {
-            return Inference::None;
+        // A skip does not count if it has tested a blank.
+        if misses.iter().any(|miss| matches!(miss.cause, MissCause::HiddenDelete)) {
+            matched.retain(writes);
         }
-        self.matched = takers;
-        Inference::HiddenDelete
     }
 
     /// Fills `matched` with the mappings that take a value, up to and including the first one that skips it.

@@ -3,7 +3,7 @@
 
 use oncesink_engine::internal::Decision;
 
-use crate::route::step::{RowAction, RowStep};
+use crate::route::step::{RowAction, RowStep, StepKind};
 use crate::table::column::Table;
 use crate::value::Value;
 
@@ -24,7 +24,7 @@ pub(crate) enum SnapshotVersion {
 }
 
 impl<T: Table> RowStep<'_, '_, T> {
-    /// Returns `None` unless this step writes a snapshot event whose version cannot be used. `cell` is the
+    /// Returns `None` unless this step applies a snapshot event whose version cannot be used. `cell` is the
     /// event's value for the version column.
     pub(crate) fn snapshot_version(&self, column: usize, cell: Option<Value<'_>>) -> Option<SnapshotVersion> {
         let mapping = self.mapping;
@@ -33,8 +33,8 @@ impl<T: Table> RowStep<'_, '_, T> {
             mapping.section.is_debezium
                 && mapping.sources[column].as_ref().is_some_and(|source| !source.is_in_row())
         };
-        if self.action != RowAction::Write || !(mapping.has_source_version() || (is_missing && is_metadata()))
-        {
+        let applies_row = self.action == RowAction::Write || self.kind == StepKind::Removal;
+        if !applies_row || !(mapping.has_source_version() || (is_missing && is_metadata())) {
             return None;
         }
 
@@ -82,7 +82,7 @@ impl<T: Table> RowStep<'_, '_, T> {
         matches!(self.snapshot_mark(), Some("first" | "first_in_data_collection"))
     }
 
-    fn operation(&self) -> Option<&str> {
+    pub(super) fn operation(&self) -> Option<&str> {
         self.metadata(&["op"], &["__op"])
     }
 

@@ -6,6 +6,7 @@ use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::doubt::Doubt;
+use super::moved::Miss;
 use super::tombstones::deletes_by_tombstone;
 use super::topic::{TableRoute, TopicRoutes};
 use crate::config::{FieldPath, FilterInput, NullRowsAction, RecordFilter, TruncateAction};
@@ -52,6 +53,8 @@ pub(crate) enum StepKind {
     LoneTombstone,
     /// Applies a delete that [lacks the values](super::missed) which the mapping's condition tests.
     HiddenDelete,
+    /// Removes the row of an event that is [outside the filter](super::moved), or makes sure that there is none.
+    Removal,
 }
 
 /// What the router has concluded about a record that does not plainly delete.
@@ -62,8 +65,6 @@ pub(super) enum Inference {
     LoneTombstone {
         may_be_bad: bool,
     },
-    /// The matched mappings take the value only as a hidden delete.
-    HiddenDelete,
 }
 
 /// A record's value, or one of several objects in it, together with the table mappings that take it.
@@ -71,6 +72,8 @@ pub(crate) struct RoutedValue<'i, 'b, T> {
     pub(super) topic: &'i TopicRoutes<T>,
     /// The indices of the mappings that take the value.
     pub(super) matched: &'i [usize],
+    /// The mappings that do not take the value, although they may have its row.
+    pub(super) misses: &'i [Miss<'b>],
     /// The number of mappings at the front of `matched` whose rows the value deletes.
     pub(super) delete_count: usize,
     pub(crate) record: &'i Record<'b>,
@@ -125,7 +128,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         &self,
         on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
-        if self.matched.is_empty() {
+        if self.matched.is_empty() && !self.misses.iter().any(|miss| self.settles_event(miss)) {
             return self.topic.handle_unmatched(self.record, self.value, self.key.as_ref().ok());
         }
 
@@ -147,11 +150,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                     let Some(action) = self.action_of_event(mapping, event).map_err(reject)? else {
                         continue;
                     };
-                    let step = self.step(section, mapping, action, None);
-                    if self.inference == Inference::HiddenDelete {
-                        step.into_hidden_delete().map_or(Ok(()), |step| on_step(&step))?;
-                        continue;
-                    }
+                    let step = self.step(section, mapping, action, None).unless_key_is_missing();
 
                     // The delete comes first, because the database may consider the two keys equal.
                     if let Some(delete) = step.delete_of_old_key() {
@@ -177,6 +176,14 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                     })?
                 }
             }
+        }
+
+        // Child rows must be deleted before their parents.
+        for miss in self.misses.iter().rev() {
+            let Some(mapping) = self.topic.sections[miss.section].mapping() else { continue };
+            let step =
+                self.step_of_miss(miss, mapping).map_err(|error| mapping.reject(self.record, error, None))?;
+            step.map_or(Ok(()), |step| on_step(&step))?;
         }
         Ok(())
     }
@@ -462,6 +469,7 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
             && !self.mapping.takes_delete_key_from_before
             && !matches!(self.kind, StepKind::OldKey | StepKind::NewKey)
             && !self.input.is_shared()
+            && !self.input.misses.iter().any(|miss| self.input.may_remove_row(miss))
     }
 
     /// Returns whether this is an inferred delete, which depends on the surroundings of its mapping.
@@ -471,6 +479,7 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
             StepKind::Plain | StepKind::NewKey => false,
             StepKind::OldKey => !self.mapping.section.is_debezium,
             StepKind::LoneTombstone | StepKind::HiddenDelete => true,
+            StepKind::Removal => self.action != RowAction::ExpectNoRow,
         }
     }
 

@@ -31,14 +31,9 @@ pub(crate) fn describe_lone_tombstone(obstacle: &str) -> String {
 impl<T: Table> Mapping<T> {
     /// Returns whether the mapping ignores tombstones, but would miss a delete if it ignored a lone one.
     pub(super) fn needs_lone_tombstones(&self) -> bool {
-        let events = self.section.events;
-        let applies_delete_events =
-            !events.skips_deletes() && (!events.writes_deletes() || self.section.soft.is_some());
-
-        self.tombstones == TombstonePolicy::Delete
+        self.applies_delete_events()
             && self.ignores_tombstones()
-            && !events.skips_tombstones()
-            && applies_delete_events
+            && !self.section.events.skips_tombstones()
             && self.absent.is_none()
             && self.section.when.may_take_delete_events()
     }

@@ -32,7 +32,8 @@ impl<'b> RowBuilder<'b> {
             self.check_unmapped(step)?;
         }
 
-        for column in &mapping.key {
+        let needed = if self.has_only_record_key(step) { &self.record_key } else { &mapping.key };
+        for column in needed {
             if let cell @ (None | Some(Value::Null)) = &self.cells[*column] {
                 let mut bad = missing_key_error(mapping, record, *column, cell.is_some());
                 if cell.is_none() && record.key().is_some() {

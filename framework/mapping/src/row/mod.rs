@@ -31,6 +31,7 @@ mod old_key;
 mod omitted;
 mod problems;
 mod read;
+mod record_key;
 pub(crate) mod records;
 mod search_columns;
 mod shifted_times;
@@ -69,7 +70,7 @@ struct CachedLookup<'b> {
 ///
 /// There is no common reset between rows, because each phase of `build` overwrites its own results. After an
 /// error, the results of the later phases therefore still describe an earlier row. A truncation only empties
-/// `cells`, and leaves all other results stale.
+/// `cells` and `record_key`, and leaves all other results stale.
 pub(crate) struct RowBuilder<'b> {
     /// Owns the text of the cells that cannot be borrowed from the record.
     pub(crate) arena: &'b RecordArena,
@@ -103,6 +104,10 @@ pub(crate) struct RowBuilder<'b> {
     pub(crate) is_partial: bool,
     /// The columns for which Debezium has sent that placeholder.
     unchanged_columns: Vec<usize>,
+
+    // The result of `fill_record_key`.
+    /// The columns that identify the source row, if the key does not. Each of them has a value.
+    pub(crate) record_key: Vec<usize>,
 
     // The result of `complete_written_row`.
     /// The cells that are null although the record has no field for them.
@@ -151,6 +156,7 @@ impl<'b> RowBuilder<'b> {
             cells: vec![None; mapping.table.columns().len()],
             is_partial: false,
             unchanged_columns: Vec::new(),
+            record_key: Vec::new(),
             implied_nulls: Vec::new(),
             omitted_required: None,
             version: None,
@@ -164,6 +170,7 @@ impl<'b> RowBuilder<'b> {
     pub(crate) fn build<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
         if step.action == RowAction::Truncate {
             self.cells.fill(None);
+            self.record_key.clear();
             return Ok(());
         }
 
@@ -174,8 +181,12 @@ impl<'b> RowBuilder<'b> {
         if step.is_first_row() && mapping.reads_key {
             step.check_key_fields()?;
         }
-        // Both arms run `check`.
+        // All arms run `check`.
         match mapping.merge.version {
+            Some(column) if step.action == RowAction::ExpectNoRow => {
+                (self.cells[column], self.version) = (None, None);
+                self.check(step)?;
+            }
             Some(column) => self.check_and_set_version(step, column)?,
             None => self.check(step)?,
         }
@@ -192,17 +203,19 @@ impl<'b> RowBuilder<'b> {
         let is_write = step.action == RowAction::Write;
         let reject = |error| Box::new(mapping.reject(step.input.record, error, None));
 
-        // Read the fields, and make sure that the key can be trusted.
+        // Turn the fields into cells, and make sure that the key can be trusted.
         self.read_fields(step).map_err(reject)?;
         if mapping.reads_key {
             step.check_key_is_readable().map_err(reject)?;
         }
-        if !is_write && step.key_may_be_placeholder() {
+        self.fill_cells(step)?;
+        if mapping.takes_delete_key_from_before {
+            self.fill_record_key(step)?;
+        }
+        if !is_write && self.record_key.is_empty() && step.key_may_be_placeholder() {
             return Err(reject(placeholder_key_error()));
         }
 
-        // Turn the fields into cells.
-        self.fill_cells(step)?;
         if is_write {
             self.cut_excluded_fields(step);
             self.clear_placeholders(step);

@@ -26,11 +26,13 @@ pub struct TableChanges<T> {
     pub table: Arc<T>,
     /// The write mode.
     pub mode: Mode,
-    /// The indexes of the key columns.
+    /// The indexes of the columns by which the changes find their rows. They are the key columns, unless the
+    /// changes find rows by their record key.
     pub key: Vec<usize>,
     /// The rows to write and the keys to delete.
     pub changes: Changes,
-    /// The index of the table in the targets of the mappings.
+    /// The index of the table in the targets of the mappings. Changes with another `key` than their target have
+    /// a number beyond those.
     pub target: usize,
 }
 
@@ -62,10 +64,24 @@ impl<T: Table> BatchChanges<T> {
     }
 
     pub(super) fn from_encoded(mappings: &TopicMappings<T>, encoded: EncodedBatch) -> Self {
+        // Connectors share statements among the changes of a target, so each search needs its own number.
+        let mut searches = Vec::new();
+        let mut number_of = |search| {
+            let known = searches.iter().position(|other| *other == search);
+            mappings.targets().len()
+                + known.unwrap_or_else(|| {
+                    searches.push(search);
+                    searches.len() - 1
+                })
+        };
+
         let table_changes = encoded.targets.into_iter().map(|(index, changes)| {
             let target = &mappings.targets()[index];
-            let table = Arc::clone(&target.table);
-            TableChanges { table, mode: target.mode, key: target.key.clone(), changes, target: index }
+            let (key, number) = match &changes.search {
+                Some(search) => (search.key.clone(), number_of((index, search.clone()))),
+                None => (target.key.clone(), index),
+            };
+            TableChanges { table: Arc::clone(&target.table), mode: target.mode, key, changes, target: number }
         });
         Self { table_changes: table_changes.collect(), written: encoded.written }
     }
@@ -84,6 +100,12 @@ impl<T: Table> BatchChanges<T> {
 }
 
 impl<T: Table> TableChanges<T> {
+    /// Returns the columns in which the *own* row of a change agrees with it, besides those of `key`. If there
+    /// are any, a `Delete` leaves that row, and a `Find` reports a change as missing if that row exists.
+    pub fn spared_columns(&self) -> &[usize] {
+        self.changes.search.as_ref().map_or(&[], |search| &search.spared)
+    }
+
     /// Returns whether an insert expects that a row with its key may exist.
     pub fn may_conflict_on_key(&self) -> bool {
         matches!(self.mode, Mode::Upsert | Mode::InsertIgnore)

@@ -56,9 +56,11 @@ fn has_timestamp_trigger<T: Table>(step: &Step<'_, T>) -> bool {
     step.table_changes.table.behaviour().triggers.iter().any(|trigger| trigger.is_timestamp)
 }
 
-/// A truncation has no key, and the modes that only insert lack the privilege to lock a row.
+/// A truncation has no key, and the modes that only insert lack the privilege to lock a row. A record
+/// key need not have an index.
 fn can_be_locked<T>(step: &Step<'_, T>) -> bool {
-    step.table_changes.mode.folds() && step.operation != Operation::Truncate
+    let entry = step.table_changes;
+    entry.mode.folds() && step.operation != Operation::Truncate && entry.changes.search.is_none()
 }
 
 /// Returns the *rank* of each target, which is the first target that has the same table and key columns.

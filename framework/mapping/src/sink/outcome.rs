@@ -14,7 +14,9 @@ use crate::batch::changes::RecordPosition;
 use crate::batch::encode::{missing_rows, none_unmatched};
 use crate::decode::error::RecordError;
 use crate::dialect::mode::Mode;
+use crate::route::moved::describe_moved_row;
 use crate::route::tombstones::describe_lone_tombstone;
+use crate::route::unkeyed::MOVED_KEY;
 use crate::table::column::Table;
 
 /// The `changes_index` of a step, and a record whose row it did not find.
@@ -33,8 +35,8 @@ pub struct BatchSummary<T> {
     pub(super) rows: usize,
     pub(super) has_multi_step_record: bool,
     pub(super) has_inferred_delete: bool,
-    /// The rows that must be missing.
-    pub(super) lookups: Vec<MissingRow>,
+    /// The rows that must be missing, each with the decision that its record otherwise needs.
+    pub(super) lookups: Vec<(MissingRow, Decision)>,
 }
 
 impl<T: Table> BatchChanges<T> {
@@ -51,16 +53,9 @@ impl<T: Table> BatchChanges<T> {
                 && (table_changes.changes.is_statement || table_changes.changes.has_deletes())
         });
 
-        let entries =
-            self.table_changes.iter().enumerate().filter(|(_, entry)| entry.changes.expects_no_rows);
-        let lookups = entries.flat_map(|(index, entry)| {
-            entry
-                .changes
-                .changed_before_deletes()
-                .sources
-                .iter()
-                .flatten()
-                .map(move |record| (index, *record))
+        let lookups = self.table_changes.iter().enumerate().flat_map(|(index, entry)| {
+            let records = entry.changes.changed_before_deletes().sources.iter().flatten();
+            records.filter_map(move |record| Some(((index, *record), entry.changes.lookup?)))
         });
 
         BatchSummary {
@@ -110,7 +105,7 @@ impl<T: Table> BatchSummary<T> {
             return Err(SinkError::Bad(existing));
         }
 
-        let lookups: HashSet<usize> = self.lookups.iter().map(|(index, _)| *index).collect();
+        let lookups: HashSet<usize> = self.lookups.iter().map(|((index, _), _)| *index).collect();
         let missing = Vec::from_iter(missing.iter().copied().filter(|(index, _)| !lookups.contains(index)));
         self.result_of_changes(batch, sent, &missing)
     }
@@ -119,18 +114,25 @@ impl<T: Table> BatchSummary<T> {
     fn records_with_rows(&self, batch: &Batch, missing: &[MissingRow]) -> Vec<BadRecord> {
         let flat = |(index, record): &MissingRow| (*index, record.part, record.offset);
         let missing: HashSet<_> = missing.iter().map(flat).collect();
-        let found = self.lookups.iter().map(flat).filter(|lookup| !missing.contains(lookup));
-        let found: HashMap<_, _> = found.map(|(index, part, offset)| ((part, offset), index)).collect();
+        let found = self.lookups.iter().filter(|(lookup, _)| !missing.contains(&flat(lookup)));
+        let found: HashMap<_, _> = found
+            .map(|((index, record), decision)| ((record.part, record.offset), (*index, *decision)))
+            .collect();
 
         let parts = batch.parts().iter().enumerate();
         let records = parts.flat_map(|(nth, part)| part.records().map(move |record| (nth, record)));
         let bad_records = records.filter_map(|(part, record)| {
-            let table = self.table_changes[*found.get(&(part, record.offset()))?].1.as_ref()?.display();
-            let obstacle =
-                "the table has a row with its key, and only the event shows what to do with that row";
+            let (index, decision) = *found.get(&(part, record.offset()))?;
+            let table = self.table_changes[index].1.as_ref()?.display();
+            let why = match decision {
+                Decision::MovedRow => describe_moved_row(),
+                Decision::MovedKey => MOVED_KEY.to_owned(),
+                _ => describe_lone_tombstone(
+                    "the table has a row with its key, and only the event shows what to do with that row",
+                ),
+            };
 
-            let message = format!("{table}: {}", describe_lone_tombstone(obstacle));
-            let bad = RecordError::undecided(Decision::LoneTombstone, message).into_bad_record(&record);
+            let bad = RecordError::undecided(decision, format!("{table}: {why}")).into_bad_record(&record);
             Some(BadRecord { table: Some(table), ..bad })
         });
         bad_records.collect()

@@ -92,7 +92,9 @@ impl<T: Table> Step<'_, T> {
         let table_changes = self.table_changes;
         let run = |rows, columns| Run { step: self, rows, columns, kept: Vec::new() };
         match self.operation {
-            Operation::Lock | Operation::Find => vec![run(&self.rows[..], table_changes.key.clone())],
+            Operation::Lock | Operation::Find if table_changes.spared_columns().is_empty() => {
+                vec![run(&self.rows[..], table_changes.key.clone())]
+            }
             Operation::Insert
                 if table_changes.mode != Mode::Upsert && !table_changes.changes.merge.has_expressions() =>
             {

@@ -74,9 +74,8 @@ impl<T: Table> Search<T> {
         if !may_depend_on_row || (merged.has_multi_step_record && !is_one_record) {
             return None;
         }
-        // The verdict on an inferred delete needs its record alone, and a search takes each missing row for
-        // an error.
-        if (merged.has_inferred_delete && !is_one_record) || !merged.lookups.is_empty() {
+        // The verdict on an inferred delete or a lookup needs its record alone.
+        if (merged.has_inferred_delete || !merged.lookups.is_empty()) && !is_one_record {
             return None;
         }
 
@@ -111,7 +110,12 @@ impl<T: Table> Search<T> {
             return Some(Err(findings.rejected.swap_remove(0).1.into()));
         }
 
-        let mut bad = self.changes.summary().bad_records(batch, &findings.missing);
+        let summary = self.changes.summary();
+        if !summary.lookups.is_empty() {
+            return (!findings.is_incomplete).then(|| summary.result(batch, Ok(()), &findings.missing));
+        }
+
+        let mut bad = summary.bad_records(batch, &findings.missing);
         for (changes_index, failure) in findings.rejected {
             bad.push(self.bad_record(batch, changes_index, failure)?);
         }

@@ -123,6 +123,19 @@ pub struct Amount {
     pub text: Option<String>,
 }
 
+/// How a change treats the rows of its record key, if the key of the table does not identify its source row.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct RecordKeyRule {
+    /// The columns that identify the source row.
+    pub columns: Vec<usize>,
+    /// Whether a write first deletes the other rows of its record key. A delete then has only `columns`, and
+    /// applies to all their rows. Otherwise, it applies to the row with its key if that has its record key.
+    pub removes_moved_rows: bool,
+    /// Whether the change is a delete, which may be a soft one.
+    pub is_delete: bool,
+}
+
 /// One change of one table.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -141,6 +154,8 @@ pub struct RowChange {
     pub stays_in_partition: bool,
     /// The values for the columns with running totals or merged fields.
     pub amounts: Vec<Amount>,
+    /// This is `None` if the change concerns only the row with its key.
+    pub record_key: Option<RecordKeyRule>,
 }
 
 /// All that one record does.
@@ -189,6 +204,9 @@ impl<T: Table> TopicMappings<T> {
         for record in records {
             let mut found = RecordChanges { changes: Vec::with_capacity(1), ..RecordChanges::default() };
             let routed = router.route(record, &mut |step| {
+                if step.action == RowAction::ExpectNoRow {
+                    return Ok(());
+                }
                 if step.action == RowAction::Nothing || step.mapping.absent.is_some() {
                     found.has_unknown_fields |= step.check_unread_fields(&[]).is_err();
                     return Ok(());
@@ -225,6 +243,7 @@ impl<T: Table> TopicMappings<T> {
                         clears_version: row.clears_version,
                         stays_in_partition: destination.follows_kafka_key || repeats_row_key(step, row),
                         amounts: amounts(step, row, destination),
+                        record_key: record_key_rule(step, row).filter(|_| bad.is_none()),
                     });
                 }
                 Ok(())
@@ -298,6 +317,13 @@ fn action_of<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> Chang
             MissingRowAction::Skip => ChangeAction::UpdateIfExists,
         },
     }
+}
+
+fn record_key_rule<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> Option<RecordKeyRule> {
+    let removes_moved_rows = step.mapping.removes_moved_rows();
+    let matters = (removes_moved_rows && !row.record_key.is_empty()) || row.has_record_key_outside_key(step);
+    let is_delete = step.action == RowAction::Delete;
+    matters.then(|| RecordKeyRule { columns: row.record_key.clone(), removes_moved_rows, is_delete })
 }
 
 /// Returns whether a record's Kafka key is the value of a key column, or a JSON object of such values.

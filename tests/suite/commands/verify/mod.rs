@@ -8,6 +8,7 @@ mod histories;
 mod limits;
 mod migrations;
 mod modes;
+mod moved_rows;
 mod other_writers;
 mod repair;
 mod running;

@@ -224,12 +224,13 @@ impl Case {
         self
     }
 
-    /// Returns whether a record may be a lone tombstone, a flattened delete or a changed key.
+    /// Returns whether a record may be a lone tombstone, a flattened delete, a changed key or a removal.
     pub(crate) fn may_infer_deletes(&self) -> bool {
-        self.records.iter().any(|record| {
-            let value = String::from_utf8_lossy(record.value.as_deref().unwrap_or_default());
-            record.follows_gap || value.contains(r#""__deleted""#) || value.contains(r#""old":"#)
-        })
+        self.keys.contains("moved_rows")
+            || self.records.iter().any(|record| {
+                let value = String::from_utf8_lossy(record.value.as_deref().unwrap_or_default());
+                record.follows_gap || value.contains(r#""__deleted""#) || value.contains(r#""old":"#)
+            })
     }
 
     pub(crate) fn ddl_on(&self, database: Database) -> impl Iterator<Item = &str> {

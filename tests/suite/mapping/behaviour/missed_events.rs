@@ -4,7 +4,7 @@ use super::case::{BadAt, Case, Rec, kv, v};
 
 cases!(
     flattened_delete_with_a_blank_field,
-    delete_of_another_mapping_or_table_is_not_applied only sqlite "the rule does not depend on the database",
+    blank_delete_applies_unless_it_is_of_another_source_table only sqlite "the rule does not depend on the database",
     truncate_without_a_key only sqlite "the rule does not depend on the database",
     truncate_of_canal only sqlite "the rule does not depend on the database",
 );
@@ -21,7 +21,7 @@ fn flattened(id: u8, fields: &str, is_deleted: bool) -> Rec {
     kv(&id.to_string(), &format!(r#"{{"id":{id},{fields}"__deleted":"{is_deleted}"}}"#))
 }
 
-/// The row 9 does not exist, and the last delete has a real value.
+/// The row 9 does not exist. The delete of row 3 lacks the field, and the last one has a real value.
 fn flattened_delete_with_a_blank_field() -> Case {
     let filtered = format!("{COPY}, when.'value.v' = 5");
     let deletes = [(1, r#""v":null,"#), (2, r#""v":0,"#), (3, ""), (9, ""), (4, r#""v":6,"#)];
@@ -45,15 +45,29 @@ fn flattened_delete_with_a_blank_field() -> Case {
         ],
         &records,
     )
-    .bad([4, 5, 6, 7].map(|offset| bad_at("shared", offset)))
+    .bad([
+        bad_at("filtered", 6),
+        bad_at("filtered", 8),
+        bad_at("after_skips", 6),
+        bad_at("after_skips", 8),
+        bad_at("soft", 6),
+        bad_at("soft", 8),
+        bad_at("written", 6),
+        bad_at("written", 8),
+        bad_at("shared", 4),
+        bad_at("shared", 5),
+        bad_at("shared", 6),
+        bad_at("shared", 8),
+    ])
     .advice(["may come from the topic other"])
-    .rows("SELECT id FROM filtered UNION ALL SELECT id FROM after_skips", ["4", "4"])
-    .rows("SELECT id FROM soft WHERE gone ORDER BY id", ["1", "2", "3"])
-    .rows("SELECT id FROM written WHERE gone ORDER BY id", ["1", "2", "3"])
+    .rows("SELECT id FROM filtered UNION ALL SELECT id FROM after_skips", ["3", "4", "3", "4"])
+    .rows("SELECT id FROM soft WHERE gone ORDER BY id", ["1", "2"])
+    .rows("SELECT id FROM written WHERE gone ORDER BY id", ["1", "2"])
     .rows("SELECT count(*) FROM meant, no_events, shared", ["64"])
 }
 
-fn delete_of_another_mapping_or_table_is_not_applied() -> Case {
+/// The table `zeros` takes the delete of row 2, whose 0 may still be a blank.
+fn blank_delete_applies_unless_it_is_of_another_source_table() -> Case {
     let zeros = "{ table = 'zeros', format = 'debezium', when.'value.v' = 0 }";
     Case::variants(
         &format!("{TABLE}; CREATE TABLE zeros (id integer PRIMARY KEY, v integer)"),
@@ -63,7 +77,8 @@ fn delete_of_another_mapping_or_table_is_not_applied() -> Case {
         )],
         &[
             flattened(1, r#""v":5,"__table":"a","#, false),
-            flattened(1, r#""v":0,"__table":"a","#, true),
+            flattened(2, r#""v":5,"__table":"a","#, false),
+            flattened(2, r#""v":0,"__table":"a","#, true),
             flattened(1, r#""v":null,"__table":"b","#, true),
             flattened(1, r#""v":null,"#, true),
         ],

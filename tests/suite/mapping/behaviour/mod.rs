@@ -74,6 +74,8 @@ mod manual;
 mod matching;
 mod missed_events;
 mod modes;
+mod moved_keys;
+mod moved_rows;
 mod names;
 mod narrowed_keys;
 mod null_objects;

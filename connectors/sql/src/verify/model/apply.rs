@@ -48,16 +48,25 @@ pub(crate) fn apply_records<T: Table>(
     tables: &mut [&mut TableModel<T>],
     storage: &mut Storage,
     source: &SourcePartition,
-    records: Vec<ReplayedRecord<'_>>,
+    mut records: Vec<ReplayedRecord<'_>>,
     counts: &mut RecordCounts,
 ) -> Result<(), Failure> {
+    let skips = tables.iter().any(|table| table.skips_bad_records);
+    for ReplayedRecord { found, .. } in &mut records {
+        let is_skipped = skips && (found.rejection.is_some() || found.has_unknown_fields);
+        if !is_skipped && found.changes.iter().any(|change| change.record_key.is_some()) {
+            for change in std::mem::take(&mut found.changes) {
+                tables[change.table].resolve_record_key(storage, change, &mut found.changes)?;
+            }
+        }
+    }
+
     let changes = records.iter().flat_map(|replayed| &replayed.found.changes);
     let keys = Vec::from_iter(changes.map(|change| tables[change.table].storage_key(&change.row)));
     storage.load(keys.iter().flatten())?;
 
     let mut keys = keys.into_iter();
     let mut appended = Vec::from_iter(tables.iter().map(|_| Vec::new()));
-    let skips = tables.iter().any(|table| table.skips_bad_records);
     for ReplayedRecord { record, mut how_written, gaps, mut found } in records {
         let keys = keys.by_ref().take(found.changes.len());
         let id = RecordId { source: source.index, offset: record.offset() };
@@ -179,7 +188,7 @@ impl<T: Table> TableModel<T> {
     }
 
     /// Returns a row with only the key columns of another.
-    fn key_cells(&self, row: &EncodedRow) -> EncodedRow {
+    pub(super) fn key_cells(&self, row: &EncodedRow) -> EncodedRow {
         let mut key = EncodedRow::with_capacity(4 * self.seen.written.len() + 32);
         for (column, cell) in row.cells().enumerate() {
             key.push(if self.key.contains(&column) { cell } else { EncodedCell::Omitted });

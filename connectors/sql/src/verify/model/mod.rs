@@ -5,6 +5,7 @@ mod cascades;
 mod causes;
 mod expected;
 mod key_state;
+mod record_keys;
 mod storage;
 mod unwritten;
 

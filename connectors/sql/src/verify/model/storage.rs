@@ -35,6 +35,10 @@ pub(crate) enum EntryKind {
     EventId,
     /// The records of a key that the sink has not written.
     Unwritten,
+    /// The keys whose rows may have a record key.
+    RecordKey,
+    /// The record key that has last written the row of a key.
+    Owner,
 }
 
 impl EntryKind {

@@ -537,6 +537,57 @@ decisions! {
         manual: FILTERING_CHANGE_EVENTS,
     }
 
+    MovedRow {
+        name: "moved_row",
+        scope: Record,
+        situation: "A change event fails only conditions on its row, in `when` or in an earlier skip, and no \
+            mapping of the table takes it. The table has a row with its key. Conditions on the metadata, the \
+            operation and the fields of the record key only select events. An update that lacks a tested field \
+            removes nothing. A connector that cannot look rows up treats the row as existing.",
+        options: ["moved_rows"],
+        answers: [
+            "Set `moved_rows = \"remove\"`. It needs one source row for each record key, and `REPLICA IDENTITY \
+                FULL` to test large values."
+                => "Each such event deletes its row. A soft delete marks the row, and never inserts one.",
+            "Set `moved_rows = \"keep\"`."
+                => "The row stays as it is, even if the event is a delete with blanks in the tested fields.",
+        ],
+        manual: FILTERING_CHANGE_EVENTS,
+    }
+
+    UntestedValue {
+        name: "untested_value",
+        scope: Record,
+        situation: "It depends on a large value whether a row is in the filter of a copy, and an update has \
+            Debezium's placeholder for that value.",
+        options: ["moved_rows"],
+        answers: [
+            "Set `REPLICA IDENTITY FULL` on the source table, update the row there, and skip the event."
+                => "The next event has the value, and is tested.",
+            "Set `moved_rows = \"keep\"`."
+                => "The conditions test the placeholder, so the update can be lost. No row is removed.",
+        ],
+        manual: FILTERING_CHANGE_EVENTS,
+    }
+
+    MovedKey {
+        name: "moved_key",
+        scope: Record,
+        situation: "A key column of a copy is not in the record key. A delete, or an update without its old \
+            row, finds no row that has both its key and its record key. Another row has its record key, or \
+            the update would overwrite the row of another one. A flattened event counts as an update only if it \
+            has `__op`.",
+        options: ["moved_rows"],
+        answers: [
+            "If each record key has one source row, set `moved_rows = \"remove\"`."
+                => "Each event first deletes the other rows of its record key, even with soft deletes. A delete \
+                applies to all its rows.",
+            "If the key holds versions or tenants, set `moved_rows = \"keep\"`."
+                => "Each event changes the row with its key, whatever record key that row has. Other rows stay.",
+        ],
+        manual: LONGER_KEYS,
+    }
+
     HiddenDelete {
         name: "hidden_delete",
         scope: Record,

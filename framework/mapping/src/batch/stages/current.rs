@@ -9,6 +9,7 @@ use std::cmp::Ordering;
 use oncesink_engine::BadRecord;
 
 use super::PendingStep;
+use super::preceding::Preceding;
 use super::target::{Overtaken, TargetStage};
 use crate::batch::changes::Changes;
 use crate::batch::equal_keys::EqualKeys;
@@ -25,12 +26,20 @@ pub(super) struct CurrentStage<'m, T> {
     multi_mapping_topic: Option<&'m TopicRoutes<T>>,
     /// The bytes that the batch's first pass reserves, which is usually its only pass. It is zero afterwards.
     first_pass_capacity: usize,
+    pub(super) preceding: Preceding,
 }
 
 impl<'m, T: Table> CurrentStage<'m, T> {
     pub(super) fn new(targets: usize, first_pass_capacity: usize) -> Self {
         let by_target = (0..targets).map(|_| None).collect();
-        Self { by_target, used_targets: Vec::new(), multi_mapping_topic: None, first_pass_capacity }
+        let preceding = Preceding::default();
+        Self {
+            by_target,
+            used_targets: Vec::new(),
+            multi_mapping_topic: None,
+            first_pass_capacity,
+            preceding,
+        }
     }
 
     /// Prepares for the records of a topic, and ends the stage if they cannot share it.
@@ -84,6 +93,25 @@ impl<'m, T: Table> CurrentStage<'m, T> {
         Ok(false)
     }
 
+    /// Returns whether the stage has a change for a key.
+    pub(super) fn has_key(&self, target: usize, key: &[u8]) -> bool {
+        let fold = self.by_target[target].as_ref().and_then(|stage| stage.passes[0].fold.as_ref());
+        fold.is_some_and(|fold| fold.has(key))
+    }
+
+    /// Returns whether a lookup for a step can run before the stage, unless that has changed the step's own
+    /// row. With `changes_rows`, it answers for a delete.
+    pub(super) fn can_be_preceded_by(
+        &self,
+        pending: &PendingStep<'_, '_, 'm, T>,
+        changes_rows: bool,
+    ) -> bool {
+        self.used_targets.iter().all(|target| {
+            let stage = self.by_target[*target].as_ref();
+            stage.is_none_or(|stage| stage.can_be_preceded_by(pending, *target, changes_rows))
+        })
+    }
+
     /// Returns the index of the pass that has the latest change to the key of a step, or 0 for a new key.
     #[inline]
     pub(super) fn pass_of_previous_change(
@@ -119,6 +147,10 @@ impl<'m, T: Table> CurrentStage<'m, T> {
 
     /// Moves the changes to `finished`, in the order in which they are written. The next stage begins empty.
     pub(super) fn end(&mut self, finished: &mut Vec<(usize, Changes)>) {
+        for (target, changes) in std::mem::take(&mut self.preceding).changes {
+            finished.push((target, Changes { stage: finished.len(), ..changes }));
+        }
+
         // The targets are numbered in the order of their table mappings.
         self.used_targets.sort_unstable();
 

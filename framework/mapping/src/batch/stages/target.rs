@@ -13,7 +13,7 @@ use crate::batch::fold::KeyFolder;
 use crate::batch::order::{ChangeSequence, OrderRules, WriteOrder};
 use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
-use crate::route::step::{RowAction, RowStep};
+use crate::route::step::{RowAction, RowStep, StepKind};
 use crate::row::groups::{RowGroups, RowPosition};
 use crate::table::column::Table;
 
@@ -88,6 +88,28 @@ impl<'m, T: Table> TargetStage<'m, T> {
             || (mixes_writes_and_deletes && step.mapping.table.deletes_reach_other_rows())
     }
 
+    /// See [`CurrentStage::can_be_preceded_by`](super::current::CurrentStage::can_be_preceded_by). `target` is
+    /// the index of these changes.
+    pub(super) fn can_be_preceded_by(
+        &self,
+        pending: &PendingStep<'_, '_, '_, T>,
+        target: usize,
+        changes_rows: bool,
+    ) -> bool {
+        let (own, other) = (self.passes[0].mapping, pending.mapping);
+        let changes_unknown_rows = own.is_statement()
+            || self.passes[0].truncate.is_some()
+            || (self.has_deletes && own.table.deletes_reach_other_rows())
+            || (target != pending.target && Arc::ptr_eq(own.real_table(), other.real_table()));
+
+        let observes_deletes = || {
+            self.rules.order == WriteOrder::AllByRecord
+                || other.table.deletes_reach_other_rows()
+                || own.table.behaviour().may_refer_to(&*other.table)
+        };
+        !(changes_unknown_rows || (changes_rows && observes_deletes()))
+    }
+
     /// Returns whether the result could differ if a step for another target ran before these changes.
     pub(super) fn must_not_be_overtaken(
         &self,
@@ -112,7 +134,8 @@ impl<'m, T: Table> TargetStage<'m, T> {
 
         // A delete may touch the children of its row, unless the same record also clears those children.
         let is_cleared = pass.mapping.replaces() && step.input.is_taken_by(pass.mapping);
-        let is_later_target = overtaken == Overtaken::LaterTarget;
+        // Each event of a route is a removal for the other routes, which must not cost a stage.
+        let is_later_target = overtaken == Overtaken::LaterTarget && step.kind != StepKind::Removal;
         let may_be_child = || is_later_target || pass.mapping.table.behaviour().may_refer_to(&*mapping.table);
         Ok(removes_rows && self.has_rows && !is_cleared && may_be_child())
     }

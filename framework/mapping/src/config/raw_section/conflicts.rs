@@ -4,7 +4,7 @@ use super::{DeleteOption, RawSection, UnknownFieldsOption};
 use crate::config::FieldPath;
 use crate::config::format::ValueFormat;
 use crate::config::quoting::toml_key;
-use crate::config::{RecordFilter, TruncateAction, WriteMode};
+use crate::config::{MovedRowsAction, RecordFilter, TruncateAction, WriteMode};
 use crate::config::{TombstoneAction, UnknownFields};
 use crate::convert::options::EpochUnitOption;
 use oncesink_engine::internal::Decision;
@@ -118,17 +118,31 @@ impl RawSection {
         let debezium = self.is_debezium();
         let sql = self.sql.is_some();
         let by_key = is_by_key(write_mode);
-        let chooses_by_row = self.when.field_paths().any(|path| begins_with(path, &["before", "after"]));
+        let copies_deletes = debezium && by_key && (self.deletes() || self.delete.is_none());
+        let tests = |part: &str| self.when.field_paths().any(|path| begins_with(path, &[part]));
+        let is_upsert = write_mode == WriteMode::Upsert;
         let mut paths =
             self.when.field_paths().chain(self.columns.values().flat_map(|column| &column.value.from));
         let reads_op = paths.any(|path| begins_with(path, &["op", "__op", "__deleted"]));
 
         first_conflict([
             (
-                debezium && by_key && chooses_by_row && (self.deletes() || self.delete.is_none()),
+                self.moved_rows.is_some() && !copies_deletes,
+                "moved_rows applies only to a copy that has format = \"debezium\", updates its rows and applies \
+                 deletes; remove it",
+            ),
+            (
+                copies_deletes && (tests("before") || (tests("after") && !is_upsert)),
                 "when on a field of before or after would miss events that lack that field, including \
                  deletes; filter on the key or on value.source. If deletes do not matter, set delete = \
                  \"none\", with which deleted rows stay in the table, and a soft delete no longer marks them",
+            ),
+            (
+                copies_deletes && tests("after") && self.moved_rows != Some(MovedRowsAction::Remove),
+                "when on a field of after would miss deletes, and keep the rows that leave the filter. To delete \
+                 them, set moved_rows = \"remove\", which needs one source row for each record key, and REPLICA \
+                 IDENTITY FULL to test large values. If deletes do not matter, set delete = \"none\", with which \
+                 deleted rows stay in the table, and a soft delete no longer marks them",
             ),
             (
                 !(debezium && by_key) && (!self.accept_in_copy.is_empty() || self.source_cascades.is_some()),

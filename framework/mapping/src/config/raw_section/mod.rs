@@ -11,7 +11,7 @@ use serde::Deserialize;
 use super::events::{ChangeEventOptions, DeleteEventAction, FlattenedRecordOption};
 use super::exclusions::Exclusions;
 use super::format::ValueFormat;
-use super::section::SourceCascades;
+use super::section::{MovedRowsAction, SourceCascades};
 use super::{ColumnOptions, FieldPath, RecordFilter};
 use super::{
     KeyFrom, NullRowsAction, TableMappingSection, TombstoneAction, TruncateAction, UnknownFields, WriteMode,
@@ -146,6 +146,7 @@ pub(super) struct RawSection {
     delete_when: Option<RecordFilter>,
     #[serde(default)]
     partitioned_by_table: bool,
+    moved_rows: Option<MovedRowsAction>,
     truncate: Option<TruncateAction>,
     flattened: Option<FlattenedRecordOption>,
     delete_events: Option<DeleteEventAction>,
@@ -311,6 +312,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             when: if write_mode == WriteMode::Skip { when.into_destructive() } else { when },
             delete_when: written.delete_when.map(RecordFilter::into_destructive),
             is_partitioned_by_table: written.partitioned_by_table,
+            moved_rows: written.moved_rows,
             soft,
             truncate,
             events: ChangeEventOptions { flattened: written.flattened, deletes: written.delete_events },

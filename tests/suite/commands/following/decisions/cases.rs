@@ -471,6 +471,53 @@ pub(super) fn case(decision: Decision) -> Case {
             prints  []
         "#]),
 
+        Decision::MovedRow => (Setting::Postgres, r#"
+            table   id bigint PRIMARY KEY, region text
+            sink    table = [{ table = "$T", format = "debezium", when."value.region" = "eu" }, { mode = "skip" }]
+            record  {"id":1} {"id":1,"region":"eu","__deleted":"false"}
+            record  {"id":2} {"id":2,"region":"eu","__deleted":"false"}
+            record  {"id":1} {"id":1,"region":"us","__deleted":"true"}
+            provoke 4 $RUN
+        "#, &[r#"
+            sink    table = [{ table = "$T", format = "debezium", when."value.region" = "eu",
+                    <<moved_rows = "remove">> }, { mode = "skip" }]
+            rows    id => 2
+        "#, r#"
+            sink    table = [{ table = "$T", format = "debezium", when."value.region" = "eu",
+                    <<moved_rows = "keep">> }, { mode = "skip" }]
+            rows    id => 1; 2
+        "#]),
+
+        Decision::UntestedValue => (Setting::Offline, r#"
+            table   id bigint PRIMARY KEY, body text
+            sink    table = [{ format = "debezium", when."value.body".matches = "a$" }, { mode = "skip" }]
+            line    {"key":{"id":1},"value":{"id":1,"body":"__debezium_unavailable_value","__deleted":"false"}}
+            provoke 0
+        "#, &[r#"
+            says    <<Set REPLICA IDENTITY FULL on the source table>>
+            forget
+            line    {"key":{"id":1},"value":{"id":1,"body":"Alma","__deleted":"false"}}
+            prints  {"table":"t","upsert":{"id":1,"body":"Alma"}}
+        "#, r#"
+            sink    table = [{ format = "debezium", when."value.body".matches = "a$", <<moved_rows = "keep">> },
+                    { mode = "skip" }]
+            prints  []
+        "#]),
+
+        Decision::MovedKey => (Setting::Postgres, r#"
+            table   id bigint, day bigint, PRIMARY KEY (id, day)
+            mapping format = "debezium"; key_from = "value"
+            record  {"id":1} {"op":"c","before":null,"after":{"id":1,"day":5}}
+            record  {"id":1} {"op":"u","before":null,"after":{"id":1,"day":6}}
+            provoke 4 $RUN
+        "#, &[r#"
+            mapping <<moved_rows = "remove">>
+            rows    day => 6
+        "#, r#"
+            mapping <<moved_rows = "keep">>
+            rows    day => 5; 6
+        "#]),
+
         Decision::HiddenDelete => (Setting::Offline, r#"
             table   id bigint PRIMARY KEY, region text
             sink    topics = ["t", "u"]
