@@ -110,6 +110,9 @@ impl Selection {
             mapping.null_groups.clear();
         }
         mapping.overwrites = self.overwrites;
+        if !self.overwrites {
+            mapping.overwriting_columns.clear();
+        }
 
         for (index, (converter, (_, kind))) in mapping.converters.iter_mut().zip(values).enumerate() {
             converter.times = converter.times.or(units[index]);
@@ -377,6 +380,9 @@ impl<'b> ExtractedRow<'_, 'b> {
             let mut cell = converter.convert(&field, ConversionContext { source, arena });
             if exclusion(std::slice::from_ref(&name)).is_above {
                 cell = Cutter::new(vec![name.clone()], &exclusion).value(cell, arena);
+            }
+            if mapping.overwrites && !mapping.section.is_debezium {
+                self.step.note_unavailable_in(&name, cell);
             }
             match self.bytes_of(cell, converter) {
                 Ok(value) => Ok((name, value)),

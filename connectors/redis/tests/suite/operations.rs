@@ -190,6 +190,33 @@ async fn a_change_stream_keeps_a_cache_of_hashes() {
 }
 
 #[tokio::test]
+async fn the_placeholder_for_a_large_value_overwrites_no_document() {
+    const FLAT: &str = r#"a => {"n":2,"log":"__debezium_unavailable_value"}"#;
+    const WHOLE: &str = r#"a => {"after":{"n":2,"log":"__debezium_unavailable_value"}}"#;
+    let fixture = |options: &str| Fixture::new(&format!("[{{ key = '${{key}}', {options} }}]"));
+
+    for options in ["command = 'set'", "command = 'set', value = { as = 'bytes' }"] {
+        assert_eq!(fixture(options).bad(&[FLAT, WHOLE]).await, [(0, "ambiguous"), (1, "ambiguous")]);
+    }
+    for options in ["command = 'hset'", "command = 'hset', fields.row = 'value.after'"] {
+        assert_eq!(fixture(options).bad(&[WHOLE]).await, [(0, "ambiguous")]);
+    }
+
+    let excludes = fixture("command = 'set', exclude = ['log']");
+    excludes.write(&[FLAT]).await;
+    assert_eq!(excludes.read("GET a"), r#"{"n":2}"#);
+
+    let appends = fixture("command = 'xadd', fields.event = 'value'");
+    appends.write(&[FLAT, WHOLE]).await;
+    assert_eq!(appends.read("XLEN a"), "2");
+
+    let deletes = fixture("command = 'del'");
+    deletes.run("SET a 1");
+    deletes.write(&[FLAT]).await;
+    assert!(deletes.keys().is_empty());
+}
+
+#[tokio::test]
 async fn del_deletes_its_key_whatever_the_value_is() {
     let fixture = Fixture::new("[{ command = 'del', key = '${key}' }]");
     fixture.run("MSET a 1 b 1 c 1 d 1 e 1 kept 1");

@@ -55,6 +55,7 @@ sections! {
     FILLED_TABLES: "guides/configuration.md", Anchor("starting-on-a-table-with-rows");
     COPYING_A_DATABASE: "guides/copying-a-database.md", Whole;
     COPYING_A_TABLE_AGAIN: "guides/copying-a-database.md", Heading("Copying a table again");
+    CHANGING_THE_SCHEMA: "guides/copying-a-database.md", Heading("Changing the schema");
     OBJECTS_THAT_SPOIL_A_COPY: "guides/copying-a-database.md", Heading("Objects that spoil a copy");
     COPY_IN_MYSQL: "guides/copying-a-database.md", Heading("A copy in MySQL or SQLite");
     MYSQL_SOURCE: "guides/copying-a-database.md", Heading("A MySQL source");
@@ -62,6 +63,7 @@ sections! {
     SNAPSHOTS_AND_VERSIONS: "guides/debezium.md", Heading("Snapshots and versions");
     TRUNCATE_EVENTS: "guides/debezium.md", Heading("Truncate events");
     COMPACTED_TOPICS: "guides/debezium.md", Heading("Compacted topics");
+    UNCHANGED_TOAST_VALUES: "guides/debezium.md", Heading("Unchanged TOAST values");
     FILTERING_CHANGE_EVENTS: "guides/debezium.md", Heading("Filtering change events");
     LONGER_KEYS: "guides/debezium.md", Heading("Keys that the source does not have");
     CONDITIONS: "guides/filtering-and-routing.md", Heading("Conditions");

@@ -111,6 +111,9 @@ pub struct TableMappingSection {
     pub(crate) written_tables: Vec<String>,
     /// Whether the table is only compared, so that the role need not be able to write it. This is not an option.
     pub(crate) is_read_only: bool,
+    /// Whether the table had rows when it was read. It is set only for a copy that adds columns, and is not an
+    /// option.
+    pub(crate) has_rows: bool,
     /// Whether `unknown_fields = "add"` is set. It behaves like `"error"` if no column can be added.
     pub(crate) adds_columns: bool,
     /// `names`: how fields are matched to columns.

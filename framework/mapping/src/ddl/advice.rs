@@ -121,6 +121,8 @@ impl<T: Table> RowStep<'_, '_, T> {
     /// Appends advice to the message of a record that is bad because of a value.
     #[cold]
     pub(crate) fn with_advice(&self, row: &RowBuilder<'_>, mut bad: Box<BadRecord>) -> Box<BadRecord> {
+        self.ask_about_new_columns(&mut bad);
+
         let columns = self.mapping.table.columns();
         self.add_big_endian_advice(&mut bad);
 

@@ -100,7 +100,7 @@ impl<'s> ColumnTypeEvidence<'s> {
                     names::field(name)
                 )
             })?;
-            layout.columns.push(NewColumn { name: name.clone(), of, is_array });
+            layout.columns.push(NewColumn::new(name.clone(), of, is_array));
         }
 
         if layout.columns.is_empty() {
@@ -164,11 +164,9 @@ impl<'s> ColumnTypeEvidence<'s> {
                 // Two fields with the same flattened name get one column, and their record is rejected when
                 // it is written.
                 None if columns.iter().any(|column: &NewColumn| column.name == column_name) => {}
-                None => columns.extend(self.typed(&nodes, true).map(|(of, is_array)| NewColumn {
-                    name: column_name,
-                    of,
-                    is_array,
-                })),
+                None => columns.extend(
+                    self.typed(&nodes, true).map(|(of, is_array)| NewColumn::new(column_name, of, is_array)),
+                ),
             }
         }
         Err(format!("its rows have more than {COLUMNS_MAX} fields"))

@@ -117,7 +117,7 @@ mod tests {
     use crate::dialect::types::ColumnType;
 
     fn layout(names: &[&str], of: ColumnType, key: usize) -> TableLayout {
-        let column = |name: &&str| NewColumn { name: (*name).to_owned(), of, is_array: false };
+        let column = |name: &&str| NewColumn::new((*name).to_owned(), of, false);
         TableLayout { columns: names.iter().map(column).collect(), key, is_shared: false }
     }
 

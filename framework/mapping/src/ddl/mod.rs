@@ -10,7 +10,8 @@ pub(crate) mod columns;
 pub(crate) mod generated_key;
 pub(crate) mod limits;
 pub(crate) mod needed;
-pub(crate) mod new_columns;
+mod new_columns;
+mod old_rows;
 mod promote;
 mod sample;
 pub(crate) mod sql;
@@ -19,6 +20,7 @@ mod types;
 mod unfilled;
 mod widen;
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use oncesink_engine::internal::unknown_fields::{FieldOutcome, NewField};
@@ -26,7 +28,8 @@ use oncesink_engine::tables::{Foreseen, Managed, TableAlteration};
 use oncesink_engine::{Class, Diagnostic, Failure, Record};
 
 use self::columns::ColumnTypeEvidence;
-use self::sql::TableLayout;
+use self::new_columns::CopyAddition;
+use self::sql::{NewColumn, TableLayout};
 use crate::batch::encode::TopicMappings;
 use crate::config::template::TableName;
 use crate::declared::TableFactory;
@@ -35,7 +38,7 @@ use crate::decode::schema::Schema;
 use crate::map::mapping::Mapping;
 use crate::map::projection::Projection;
 use crate::route::router::RecordRouter;
-use crate::route::step::RowStep;
+use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::{TableRoute, TopicRoutes};
 use crate::table::column::Table;
 
@@ -67,9 +70,10 @@ impl<T: Table> TopicMappings<T> {
     /// DDL is refused and no other can be run.
     pub(crate) fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<Self>>, Failure> {
         let (mut alterations, mut altered, mut refusal) = (Vec::new(), None::<Self>, None);
+        let mut filled = HashSet::new();
         for mut records in records.chunk_by(|one, other| one.topic() == other.topic()) {
             while let Some((nth, alteration, next)) =
-                altered.as_ref().unwrap_or(self).next_alteration(records, &mut refusal)
+                altered.as_ref().unwrap_or(self).next_alteration(records, &mut filled, &mut refusal)
             {
                 alterations.push(alteration);
                 (altered, records) = (Some(next), &records[nth..]);
@@ -82,10 +86,11 @@ impl<T: Table> TopicMappings<T> {
     }
 
     /// Returns the first DDL statement that the records of one topic need and that is not refused, with the
-    /// index of its record and the resulting mappings.
+    /// index of its record and the resulting mappings. `filled` collects the copies that earlier records write to.
     fn next_alteration(
         &self,
         records: &[Record<'_>],
+        filled: &mut HashSet<String>,
         refusal: &mut Option<Failure>,
     ) -> Option<(usize, TableAlteration, Self)> {
         let topic = self.topic(records.first()?.topic()).ok()?;
@@ -94,11 +99,13 @@ impl<T: Table> TopicMappings<T> {
         let arena = RecordArena::default();
         let (mut router, mut seen) = (RecordRouter::new(topic, &arena), Vec::new());
         for (nth, record) in records.iter().enumerate() {
-            let mut needs = Vec::new();
+            let (mut needs, mut written) = (Vec::new(), Vec::new());
             // Errors are ignored here, because a bad record is reported when it is written.
             let _ = router.route(record, &mut |step| {
                 if step.needs_table() && is_new(step, &mut seen) {
-                    needs.extend(topic.need(step));
+                    let table = step.mapping.table.display();
+                    needs.extend(topic.need(step, step.mapping.section.has_rows || filled.contains(&table)));
+                    written.extend((step.action == RowAction::Write).then_some(table));
                 }
                 Ok(())
             });
@@ -109,7 +116,7 @@ impl<T: Table> TopicMappings<T> {
             match needs.into_iter().next().map(|need| self.generate_ddl(need, table_factory, record)) {
                 Some(Ok((alteration, next))) => return Some((nth, alteration, next)),
                 Some(Err(failure)) => _ = refusal.get_or_insert(failure),
-                None => {}
+                None => filled.extend(written),
             }
         }
         None
@@ -212,39 +219,66 @@ fn is_new<T: Table>(step: &RowStep<'_, '_, T>, seen: &mut Vec<SeenSchemas>) -> b
 }
 
 impl<T: Table> TopicRoutes<T> {
-    fn need(&self, step: &RowStep<'_, '_, T>) -> Option<RequiredTableLayout<'_, T>> {
+    /// Returns nothing for columns that need a decision, so that their record stays bad.
+    fn need(&self, step: &RowStep<'_, '_, T>, has_rows: bool) -> Option<RequiredTableLayout<'_, T>> {
         let mapping = self.sections[step.section].mapping()?;
-        if step.element > Some(0) || (mapping.absent.is_none() && !mapping.section.adds_columns) {
+        if step.element > Some(0) {
             return None;
         }
-        let mut inputs = column_inputs(mapping);
-        self.gather(step, &mut inputs);
         if mapping.absent.is_some() {
+            let mut inputs = column_inputs(mapping);
+            inputs.gather(step);
             return Some(RequiredTableLayout { mapping, layout: inputs.table(), warning: None });
         }
-        let columns = inputs.added(mapping.table.columns(), &|name| step.is_field_used_elsewhere(name));
-        let columns = Some(columns).filter(|columns| !columns.as_ref().is_ok_and(Vec::is_empty))?;
-        let warning = columns.as_ref().ok().and_then(|columns| new_columns::warning(step, columns));
+
+        let (columns, warning) = match step.columns_to_add()? {
+            Ok(columns) if mapping.section.is_copy() => {
+                let addition = CopyAddition::new(mapping, &[step.row()?], columns)?;
+                if !has_rows {
+                    (Ok(addition.into_certain_columns()), None)
+                } else if addition.question().is_some() {
+                    return None;
+                } else {
+                    let warning = addition.warning();
+                    (Ok(addition.into_certain_columns()), warning)
+                }
+            }
+            columns => (columns, None),
+        };
         let layout = columns.map(|columns| TableLayout { columns, ..TableLayout::default() });
         Some(RequiredTableLayout { mapping, layout, warning })
     }
+}
 
-    fn gather<'s, 'b: 's>(&self, step: &RowStep<'_, 'b, T>, inputs: &mut ColumnTypeEvidence<'s>) {
-        inputs.rows.extend(step.row());
-        inputs.values.extend(step.input.value.map(|value| value.node()));
-        inputs.keys.extend(step.input.key.as_ref().ok().and_then(|key| key.at(&[])));
+impl<T: Table> RowStep<'_, '_, T> {
+    /// Returns the columns that `unknown_fields = "add"` needs for this row, if there are any.
+    fn columns_to_add(&self) -> Option<Result<Vec<NewColumn>, String>> {
+        let mapping = Some(self.mapping).filter(|mapping| mapping.section.adds_columns)?;
+        let mut inputs = column_inputs(mapping);
+        inputs.gather(self);
+
+        let columns = inputs.added(mapping.table.columns(), &|name| self.is_field_used_elsewhere(name));
+        Some(columns).filter(|columns| !columns.as_ref().is_ok_and(Vec::is_empty))
+    }
+}
+
+impl<'s> ColumnTypeEvidence<'s> {
+    fn gather<'b: 's, T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+        self.rows.extend(step.row());
+        self.values.extend(step.input.value.map(|value| value.node()));
+        self.keys.extend(step.input.key.as_ref().ok().and_then(|key| key.at(&[])));
         if !step.is_at_top() {
             return;
         }
-        let takers = self.mappings().filter(|other| step.input.is_taken_by(other));
-        for rows in takers.filter_map(|other| other.section.rows.as_ref()).filter(|rows| !rows.is_empty()) {
-            inputs.elsewhere.add(rows);
+        let paths_of_rows = step.input.mappings().filter_map(|(_, other)| other.section.rows.as_ref());
+        for rows in paths_of_rows.filter(|rows| !rows.is_empty()) {
+            self.elsewhere.add(rows);
         }
         // The metadata fields that a source adds to a flattened event are not columns of its table.
-        let section = inputs.section;
+        let section = self.section;
         let members = step.input.value.filter(|_| section.is_debezium).and_then(|value| value.members().ok());
         for (name, _) in members.into_iter().flatten().filter(|(name, _)| section.is_event_field(name)) {
-            inputs.elsewhere.add(&[name.to_string()]);
+            self.elsewhere.add(&[name.to_string()]);
         }
     }
 }

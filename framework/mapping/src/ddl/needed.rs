@@ -13,6 +13,7 @@ use oncesink_engine::{BadRecord, Diagnostic, Reason, Record};
 
 use super::advice::ColumnAdvice;
 use super::columns::ColumnTypeEvidence;
+use super::new_columns::CopyAddition;
 use super::sql::{NewColumn, TableLayout, comment};
 use super::survey::{ColumnSurvey, FieldSurvey};
 use super::{column_inputs, generated_key, limits, unfilled};
@@ -61,7 +62,7 @@ pub trait DdlPlan: Send + Sync {
     /// letters to a sink that already saves them.
     fn statements(&self, saves_dead_letters: bool) -> Vec<String>;
 
-    /// Returns whether one of the statements removes this problem of a record that the plan covers.
+    /// Returns whether one of the statements, or a decision about one, removes this problem of a record that the plan covers.
     fn removes(&self, problem: &BadRecord) -> bool;
 
     /// Judges records as if the missing tables and columns had been added. Returns `None` if a mapping would
@@ -83,13 +84,14 @@ pub trait DdlPlan: Send + Sync {
 }
 
 /// Returns a plan without statements. `vacancies` has the qualified name of each table that the database
-/// lacks.
+/// lacks, and `filled_copies` the copies that have rows.
 pub(crate) fn empty_plan<T: Table>(
     factory: TableFactory<T>,
     config: ConfiguredTableMappings,
     requires_primary_key: bool,
     tables: HashMap<TableName, Arc<T>>,
     vacancies: HashMap<TableName, TableName>,
+    filled_copies: HashSet<TableName>,
 ) -> Box<dyn DdlPlan> {
     Box::new(PlannedTables {
         factory,
@@ -97,6 +99,7 @@ pub(crate) fn empty_plan<T: Table>(
         requires_primary_key,
         tables,
         vacancies,
+        filled_copies,
         additions: Vec::new(),
         advice: BTreeMap::new(),
         removed_problems: HashSet::new(),
@@ -115,6 +118,7 @@ struct PlannedTables<T> {
     tables: HashMap<TableName, Arc<T>>,
     /// The qualified name of each table that the database lacks.
     vacancies: HashMap<TableName, TableName>,
+    filled_copies: HashSet<TableName>,
     /// The statements that create tables and add columns.
     additions: Vec<String>,
     /// The advice for each column that some value does not fit, by its qualified name.
@@ -149,6 +153,7 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
             config: Arc::clone(&self.config),
             tables: self.tables.clone(),
             vacancies: self.vacancies.clone(),
+            filled_copies: self.filled_copies.clone(),
             additions: self.additions.clone(),
             advice: self.advice.clone(),
             removed_problems: self.removed_problems.clone(),
@@ -318,13 +323,26 @@ impl<T: Table> PlannedTables<T> {
         }
 
         // The error for a change event in a mapping of another format is the record's own error.
-        let columns = evidence.field_columns(&has_column).unwrap_or_default();
+        let mut columns = evidence.field_columns(&has_column).unwrap_or_default();
         if !columns.is_empty() {
             let reported = unknown.reported.iter().filter(|(_, field)| !has_column(field));
             let table = mapping.table.display();
             let problems = reported.map(|(first, _)| (table.clone(), first.clone(), Reason::UnknownField));
             self.removed_problems.extend(problems);
         }
+
+        if mapping.section.is_copy() {
+            let Some(addition) = CopyAddition::new(mapping, &unknown.whole_rows, columns) else {
+                return Ok(());
+            };
+            let has_rows = unknown.follows_other_rows || self.filled_copies.contains(&name);
+            if let Some(question) = addition.question().filter(|_| has_rows) {
+                self.additions.push(question.script());
+                return Ok(());
+            }
+            columns = addition.into_certain_columns();
+        }
+
         self.add_columns(&name, columns);
         Ok(())
     }
@@ -366,7 +384,12 @@ impl<T: Table> PlannedTables<T> {
                     self.advice.entry(name).or_default().add(advice);
                 }
                 let unmapped = row.unmapped_in_row();
+                rejected.follows_other_rows |= unmapped.is_empty();
                 if needs_columns && !unmapped.is_empty() {
+                    if unmapped.iter().any(|(name, _)| !rejected.names.contains(&**name)) {
+                        rejected.follows_other_rows |= !rejected.whole_rows.is_empty();
+                        rejected.whole_rows.extend(step.row());
+                    }
                     let mut object = String::new();
                     projection::write_object(unmapped, &mut object);
                     rejected.rows.push(JsonNode { raw: arena.keep(&object), schema: step.row_schema() });
@@ -390,6 +413,10 @@ impl<T: Table> PlannedTables<T> {
 struct RejectedFields<'b> {
     /// Rows that are reduced to their fields without a column.
     rows: Vec<JsonNode<'b>>,
+    /// Each row that is the first to have one of these fields, with all its fields.
+    whole_rows: Vec<JsonNode<'b>>,
+    /// Whether some rows lack one of these fields, and will be in the table beside those that have it.
+    follows_other_rows: bool,
     /// The top-level names in these rows.
     names: HashSet<String>,
     /// Pairs the field by which a bad record is reported with each of the names in its row.

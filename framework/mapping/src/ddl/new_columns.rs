@@ -1,48 +1,319 @@
-//! Warns when a column is added to a copy. The source sends no events for the values that existing rows get from
-//! a default or keep through a rename.
+//! Decides how columns are added to a copy, so that its existing rows equal those of the source.
+//!
+//! The source sends no events for the values that these rows get from a default or keep through a rename.
+//!
+//! Invariant: a copy with rows gets a column without the user's choice only if that column is unlikely to be a
+//! renamed one, and if the [value of the old rows](super::old_rows) is known.
 
-use oncesink_engine::Diagnostic;
-use oncesink_engine::internal::names;
+use oncesink_engine::internal::manual::COPYING_A_TABLE_AGAIN;
+use oncesink_engine::internal::{Decision, names};
+use oncesink_engine::{BadRecord, Diagnostic, Reason};
 
-use crate::ddl::sql::NewColumn;
+use super::old_rows::OldValue;
+use super::sql::{NewColumn, TableLayout, comment};
+use crate::config::TableMappingSection;
+use crate::config::template::TableName;
+use crate::declared::TableFactory;
+use crate::decode::document::JsonNode;
+use crate::decode::json;
+use crate::decode::schema::{AbsentField, Schema};
+use crate::dialect::capability::Class;
+use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
 use crate::table::column::Table;
 
-/// Returns the warning for the columns that the row of this step adds, if its table is a copy.
-pub(crate) fn warning<T: Table>(step: &RowStep<'_, '_, T>, added: &[NewColumn]) -> Option<Diagnostic> {
-    let (mapping, table) = (step.mapping, &step.mapping.table);
-    let fields = step.row_schema().filter(|_| mapping.section.is_copy())?.fields()?;
-    let slots = Vec::from_iter(fields.iter().filter_map(|(name, _)| mapping.slot_for(name)));
-    let vanished: Vec<String> = table
-        .columns()
-        .iter()
-        .zip(&mapping.sources)
-        .filter(|(_, source)| matches!(source, Some(ColumnSource::Field(slot)) if !slots.contains(slot)))
-        .map(|(column, _)| table.quoted(&column.name))
-        .collect();
+/// The columns that a copy lacks for some rows.
+pub(super) struct CopyAddition<'m, T> {
+    mapping: &'m Mapping<T>,
+    factory: TableFactory<T>,
+    columns: Vec<AddedColumn>,
+}
 
-    let describe = |column: &NewColumn| {
-        let name = table.quoted(&column.name);
-        let update =
-            |value: &str| format!("UPDATE {} SET {name} = {value} WHERE {name} IS NULL", table.sql());
-        let rename = match &vanished[..] {
-            [] => String::new(),
-            [old] => format!(" If the source renamed {old}, which the events lack, run {}.", update(old)),
-            several => format!(
-                " If the source renamed one of {}, which the events lack, run {}.",
-                names::list(several),
-                update("<old column>")
-            ),
+struct AddedColumn {
+    column: NewColumn,
+    old_value: OldValue,
+    /// The columns of its kind of type that the event lacks.
+    lacking: Vec<usize>,
+    /// The one of them whose place it takes.
+    replaced: Option<usize>,
+}
+
+/// The choice that the user has to make before columns are added.
+pub(super) struct Question {
+    decision: Decision,
+    cause: String,
+    /// Each answer as a sentence that ends with its SQL, and that SQL.
+    answers: Vec<(&'static str, String)>,
+    closing: Option<String>,
+}
+
+impl Question {
+    fn message(&self) -> String {
+        let answers = self.answers.iter().map(|(sentence, sql)| format!("{sentence} {}", sql.trim_end()));
+        let parts = [self.cause.clone()].into_iter().chain(answers).chain(self.closing.clone());
+        Vec::from_iter(parts).join(" ").replace('\n', " ")
+    }
+
+    /// Returns the question as a part of a SQL script, in which every line is a comment.
+    pub(super) fn script(&self) -> String {
+        let mut script = comment(&self.decision.label(&self.cause));
+        for (sentence, sql) in &self.answers {
+            script += &comment(sentence);
+            script.extend(sql.lines().map(comment));
+        }
+        script.extend(self.closing.as_deref().map(comment));
+        script
+    }
+}
+
+impl<'m, T: Table> CopyAddition<'m, T> {
+    /// Judges each column by the first of `rows` that has its field. Returns `None` without any column.
+    pub(super) fn new(
+        mapping: &'m Mapping<T>,
+        rows: &[JsonNode<'_>],
+        columns: Vec<NewColumn>,
+    ) -> Option<Self> {
+        let factory = mapping.table_factory.filter(|_| !columns.is_empty())?;
+        let layout = TableLayout { columns, ..TableLayout::default() };
+        let name = TableName { schema: None, table: mapping.table.display() };
+        let added = (factory.table)(&layout.declared(&name, factory.dialect));
+
+        let section = &mapping.section;
+        let rows = Vec::from_iter(rows.iter().map(|row| (row.schema, field_names(*row))));
+        let judge = |(nth, column): (usize, NewColumn)| {
+            let declaration =
+                rows.iter().find_map(|(schema, _)| declaration(section, (*schema)?, "", &column.name));
+            let old_value = declaration.map_or_else(OldValue::unknown, |(field, schema)| {
+                OldValue::of_field(field, schema, column.of, factory.dialect)
+            });
+
+            let is_its_field = |field: &String| section.naming.column_name(field) == column.name;
+            let found =
+                rows.iter().find_map(|(_, fields)| Some((fields, fields.iter().position(is_its_field)?)));
+            let Some((fields, position)) = found else {
+                return AddedColumn { column, old_value, lacking: Vec::new(), replaced: None };
+            };
+
+            let places = Places::new(mapping, fields);
+            let mut lacking = places.lacking_columns();
+            lacking.retain(|old| TypeKind::of(&*mapping.table, *old) == TypeKind::of(&added, nth));
+            AddedColumn { column, old_value, replaced: places.replaced_column(position, &lacking), lacking }
         };
-        format!(
-            "column {name} is NULL in the existing rows.{rename} If the source added it with a default, run {}",
-            update("<default>")
-        )
-    };
+        let columns = Vec::from_iter(layout.columns.into_iter().enumerate().map(judge));
+        Some(Self { mapping, factory, columns })
+    }
 
-    let message =
-        format!("table {}: {}", table.display(), Vec::from_iter(added.iter().map(describe)).join("; "));
-    let advice = "If the source has since set such a column to NULL, copy the table again instead";
-    Some(mapping.table_warning("null_in_new_columns", message).with_advice(advice))
+    /// Returns the columns with the defaults that are certain.
+    pub(super) fn into_certain_columns(self) -> Vec<NewColumn> {
+        let certain = |AddedColumn { column, old_value, .. }| match old_value {
+            OldValue::Certain(literal) => NewColumn { default: Some(literal), ..column },
+            OldValue::Null | OldValue::Doubtful(_) => column,
+        };
+        self.columns.into_iter().map(certain).collect()
+    }
+
+    /// Returns what the user has to decide if the copy has rows.
+    pub(super) fn question(&self) -> Option<Question> {
+        let table = &self.mapping.table;
+        if let Some((added, old)) = self.columns.iter().find_map(|added| Some((added, added.replaced?))) {
+            let (old, new) = (&table.columns()[old].name, &added.column.name);
+            let rename = format!(
+                "ALTER TABLE {} RENAME COLUMN {} TO {};",
+                table.sql(),
+                table.quoted(old),
+                table.quoted(new)
+            );
+            return Some(Question {
+                decision: Decision::RenamedColumn,
+                cause: format!(
+                    "{}: {} takes the place of {}.",
+                    table.display(),
+                    names::field(new),
+                    names::field(old)
+                ),
+                answers: vec![
+                    ("If it was renamed, let all partitions catch up or stop, and run:", rename),
+                    ("If it is new, confirm its value in the old rows, and run:", self.statement([added])),
+                ],
+                closing: None,
+            });
+        }
+
+        let doubtful = self.columns.iter().find(|added| matches!(added.old_value, OldValue::Doubtful(_)))?;
+        Some(Question {
+            decision: Decision::NewColumn,
+            cause: format!(
+                "{}: the event does not show what the old rows have in the new column {}.",
+                table.display(),
+                names::field(&doubtful.column.name)
+            ),
+            answers: vec![("Confirm that in the source, and run:", self.statement(&self.columns))],
+            closing: Some(format!(
+                "For NULL, omit the DEFAULT. If the rows differ, see {COPYING_A_TABLE_AGAIN}"
+            )),
+        })
+    }
+
+    /// Returns the SQL that adds these columns with their likely defaults.
+    fn statement<'c>(&self, columns: impl IntoIterator<Item = &'c AddedColumn>) -> String {
+        let with_default = |added: &AddedColumn| match &added.old_value {
+            OldValue::Null => added.column.clone(),
+            OldValue::Certain(literal) | OldValue::Doubtful(literal) => {
+                NewColumn { default: Some(literal.clone()), ..added.column.clone() }
+            }
+        };
+        let layout = TableLayout {
+            columns: columns.into_iter().map(with_default).collect(),
+            ..TableLayout::default()
+        };
+        layout.add(&self.mapping.table.sql(), self.factory.dialect)
+    }
+
+    /// Returns a warning if a column may have been renamed, although it is not in the place of the old one.
+    pub(super) fn warning(&self) -> Option<Diagnostic> {
+        let (added, old) = self.columns.iter().find_map(|added| Some((added, *added.lacking.last()?)))?;
+        let message = format!(
+            "table {}: column {} is added for an event that lacks {}",
+            self.mapping.table.display(),
+            names::field(&added.column.name),
+            names::field(&self.mapping.table.columns()[old].name)
+        );
+        let warning = self.mapping.table_warning("possible_rename", message);
+        let advice =
+            "If the source has renamed that column, the old rows lack its values, so copy the table again";
+        Some(warning.with_advice(advice).with_manual(COPYING_A_TABLE_AGAIN))
+    }
+}
+
+impl<T: Table> RowStep<'_, '_, T> {
+    /// Turns the error for unknown fields into the decision for which the sink does not add their columns.
+    pub(super) fn ask_about_new_columns(&self, bad: &mut BadRecord) {
+        if bad.reason == Reason::UnknownField
+            && self.mapping.section.is_copy()
+            && let Some((Ok(columns), row)) = self.columns_to_add().zip(self.row())
+            && let Some(question) =
+                CopyAddition::new(self.mapping, &[row], columns).and_then(|addition| addition.question())
+        {
+            bad.message = question.message();
+            question.decision.blame(bad);
+        }
+    }
+}
+
+/// Returns the names of a row's fields in the order of the source's columns.
+fn field_names(row: JsonNode<'_>) -> Vec<String> {
+    match row.schema.and_then(Schema::fields) {
+        Some(fields) => fields.iter().map(|(name, _)| name.clone()).collect(),
+        None => {
+            json::fields(row.raw).unwrap_or_default().into_iter().map(|(name, _)| name.into_owned()).collect()
+        }
+    }
+}
+
+/// Finds the field for a column in an object, whose flattened names begin with `prefix`.
+fn declaration<'s>(
+    section: &TableMappingSection,
+    object: &'s Schema,
+    prefix: &str,
+    column: &str,
+) -> Option<(&'s AbsentField, &'s Schema)> {
+    object.fields()?.iter().find_map(|(name, schema)| {
+        let joined = format!("{prefix}{name}");
+        if section.naming.column_name(&joined) == column {
+            return Some((object.absent_field(name)?, &**schema));
+        }
+
+        // Other objects are not entered, because a small schema can have millions of paths.
+        let leads_there = column.starts_with(&section.naming.column_name(&joined));
+        let separator = section.flatten.as_ref().filter(|_| leads_there)?;
+        declaration(section, schema, &(joined + separator), column)
+    })
+}
+
+/// Compares the order of an event's fields with that of the table's columns. Key columns are left out, because
+/// a table that the sink has created begins with them.
+struct Places<'m, T> {
+    mapping: &'m Mapping<T>,
+    /// The column that each field fills, if there is one.
+    filled: Vec<Option<usize>>,
+}
+
+impl<'m, T: Table> Places<'m, T> {
+    fn new(mapping: &'m Mapping<T>, fields: &[String]) -> Self {
+        let column_of = |field: &String| {
+            let source = Some(ColumnSource::Field(mapping.slot_for(field)?));
+            Self::plain_columns(mapping).find(|column| mapping.sources[*column] == source)
+        };
+        Self { mapping, filled: fields.iter().map(column_of).collect() }
+    }
+
+    /// Returns the columns outside the key that take a field of the row.
+    fn plain_columns(mapping: &Mapping<T>) -> impl Iterator<Item = usize> {
+        (0..mapping.real_table().columns().len()).filter(|column| {
+            matches!(mapping.sources[*column], Some(ColumnSource::Field(_))) && !mapping.key.contains(column)
+        })
+    }
+
+    fn lacking_columns(&self) -> Vec<usize> {
+        let has_field = |column: &usize| {
+            self.filled
+                .iter()
+                .flatten()
+                .any(|other| self.mapping.sources[*other] == self.mapping.sources[*column])
+        };
+        Self::plain_columns(self.mapping).filter(|column| !has_field(column)).collect()
+    }
+
+    /// Returns the first of the `lacking` columns that has the same neighbours as the field at `position`.
+    fn replaced_column(&self, position: usize, lacking: &[usize]) -> Option<usize> {
+        let (before, after) = self.filled.split_at(position);
+        let neighbours = (before.iter().flatten().next_back(), after.iter().flatten().next());
+
+        let behaviour = self.mapping.table.behaviour();
+        lacking.iter().copied().find(|column| {
+            let present = self.filled.iter().flatten();
+            let previous = present.clone().filter(|other| *other < column).max();
+            let next = present.filter(|other| *other > column).min();
+
+            // Such a column is likely to be the copy's own, like the time at which a row was loaded.
+            let is_trailing_default = next.is_none()
+                && behaviour.columns_with_default.contains(column)
+                && !behaviour.typed_null_defaults.contains(column);
+            (previous, next) == neighbours && !is_trailing_default
+        })
+    }
+}
+
+/// What a column holds, as far as the type of its field can tell. A copy may have a wider or a more specific
+/// type than the sink would choose, such as an enum for a string.
+#[derive(PartialEq, Eq)]
+enum TypeKind {
+    Integer,
+    Timestamp,
+    Text,
+    Other(Class),
+}
+
+impl TypeKind {
+    fn of(table: &impl Table, column: usize) -> Self {
+        match table.class(column) {
+            Some(Class::Integer | Class::Unsigned | Class::Year) => Self::Integer,
+            // MySQL's boolean is a small integer, and arrives as one.
+            Some(Class::Boolean) if table.detail(column).is_integer => Self::Integer,
+            Some(Class::Instant | Class::WallTime) => Self::Timestamp,
+            Some(Class::Money) => Self::Other(Class::Decimal),
+            Some(
+                Class::Text
+                | Class::FoldedText
+                | Class::Enum
+                | Class::Set
+                | Class::Network
+                | Class::Xml
+                | Class::Range,
+            )
+            | None => Self::Text,
+            Some(class) => Self::Other(class),
+        }
+    }
 }

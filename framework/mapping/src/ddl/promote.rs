@@ -177,7 +177,7 @@ impl<T: Table> Promotion<T> {
     }
 
     fn addition(&self, name: &str, of: ColumnType) -> Result<String, String> {
-        let columns = vec![NewColumn { name: name.to_owned(), of, is_array: false }];
+        let columns = vec![NewColumn::new(name.to_owned(), of, false)];
         let layout = TableLayout { columns, ..TableLayout::default() };
         let existing = Vec::from_iter(self.table.columns().iter().map(|column| column.name.as_str()));
         limits::refusal(&layout, None, &existing, self.dialect)

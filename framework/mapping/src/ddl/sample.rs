@@ -90,7 +90,7 @@ impl<T: Table> TableFactory<T> {
                     // be returned.
                     let read = step.input.value.filter(|_| step.is_at_top()).map(|value| value.object());
                     read.transpose().map_err(|error| error.into_bad_record(record))?;
-                    topic.gather(step, &mut inputs);
+                    inputs.gather(step);
                 }
                 Ok(())
             });

@@ -20,6 +20,14 @@ pub(crate) struct NewColumn {
     pub(crate) of: ColumnType,
     /// Whether the column is an array of its type. Databases without arrays use JSON instead.
     pub(crate) is_array: bool,
+    /// The literal that the existing rows get if the column is added.
+    pub(crate) default: Option<String>,
+}
+
+impl NewColumn {
+    pub(crate) fn new(name: String, of: ColumnType, is_array: bool) -> Self {
+        Self { name, of, is_array, default: None }
+    }
 }
 
 /// The columns and key of a new table, or the columns to add to an existing one.
@@ -94,7 +102,14 @@ impl TableLayout {
         let add = |nth| {
             let of = self.type_name(nth, dialect);
             let options = (dialect.ddl.added_column_options)(&of);
-            format!("ADD COLUMN {} {of}{options}", self.name(nth, dialect))
+            let default = match &self.columns[nth].default {
+                Some(literal) if dialect.ddl.types_without_literal_default.contains(&of.as_str()) => {
+                    format!(" DEFAULT ({literal})")
+                }
+                Some(literal) => format!(" DEFAULT {literal}"),
+                None => String::new(),
+            };
+            format!("ADD COLUMN {} {of}{options}{default}", self.name(nth, dialect))
         };
         let between = if dialect.ddl.adds_several_columns {
             ", ".to_owned()

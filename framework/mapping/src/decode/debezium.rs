@@ -7,16 +7,18 @@ use oncesink_engine::Reason;
 
 use super::document::{Document, RowLocation};
 use super::error::RecordError;
-use super::json;
 use super::key::RecordKey;
 use super::object::Object;
+use super::{json, json_merge};
 use crate::value::Value;
 
 /// The field that says whether a flattened event is a delete.
 pub(crate) const DELETED: &str = "__deleted";
 
 /// The placeholder for a large value that an update did not change.
-const PLACEHOLDER: &str = "__debezium_unavailable_value";
+pub(crate) const PLACEHOLDER: &str = "__debezium_unavailable_value";
+/// How the usual forms of that placeholder begin.
+const PREFIXES: [&str; 5] = ["__debezi", "X19kZWJl", "5f5f6465", "b68a35a7", "95,95,10"];
 
 /// What a record of a Debezium topic says about its source table.
 #[derive(Debug)]
@@ -170,7 +172,6 @@ pub(crate) fn source_database(value: &Document<'_>) -> Option<SourceDatabase> {
 /// value. This is cheap enough to call for every field.
 #[inline]
 pub(crate) fn may_be_unavailable(value: &Value<'_>) -> bool {
-    const PREFIXES: [&[u8]; 5] = [b"__debezi", b"X19kZWJl", b"5f5f6465", b"b68a35a7", b"95,95,10"];
     let bytes = match *value {
         Value::Text(text) | Value::Quoted(text) | Value::Json(text) => text.as_bytes(),
         Value::Bytes(bytes) => bytes,
@@ -180,7 +181,29 @@ pub(crate) fn may_be_unavailable(value: &Value<'_>) -> bool {
         return false;
     }
     let start = bytes.iter().take(4).take_while(|byte| matches!(byte, b'"' | b'[' | b'{' | b'\\')).count();
-    PREFIXES.contains(&&bytes[start..start + 8])
+    PREFIXES.iter().any(|prefix| prefix.as_bytes() == &bytes[start..start + 8])
+}
+
+/// Returns whether a text has one of the usual forms of that placeholder anywhere. It parses nothing.
+#[inline]
+pub(crate) fn mentions_unavailable(text: &str) -> bool {
+    text.len() >= PLACEHOLDER.len() && PREFIXES.iter().any(|prefix| text.contains(prefix))
+}
+
+/// Returns the path of the first placeholder in JSON text. It is empty if the text is the placeholder itself.
+pub(crate) fn find_unavailable(raw: &str) -> Option<Vec<String>> {
+    fn find(raw: &str, depth: usize) -> Option<Vec<String>> {
+        match raw.as_bytes().first()? {
+            _ if depth > json_merge::DEPTH_MAX || !mentions_unavailable(raw) => None,
+            _ if is_unavailable(raw) => Some(Vec::new()),
+            b'[' => json::elements(raw).ok()?.into_iter().find_map(|element| find(element, depth + 1)),
+            b'{' => json::fields(raw).ok()?.into_iter().find_map(|(name, raw)| {
+                find(raw, depth + 1).map(|below| [vec![name.into_owned()], below].concat())
+            }),
+            _ => None,
+        }
+    }
+    find(raw.trim_ascii(), 0)
 }
 
 /// Returns whether JSON text is the placeholder for a large value that an update did not change. The

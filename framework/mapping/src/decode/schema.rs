@@ -79,7 +79,12 @@ pub(crate) struct StructFields {
 pub(crate) struct AbsentField {
     /// The JSON of the default value, unless that is null.
     pub(crate) default: Option<String>,
+    /// Whether a record must not omit the field.
     pub(crate) is_required: bool,
+    /// Whether the field can be null.
+    pub(crate) is_nullable: bool,
+    /// The JSON of a default that only the field's type declares, as one side of a choice with null.
+    pub(crate) default_of_type: Option<String>,
 }
 
 /// How a value is represented in its JSON form.
@@ -184,6 +189,8 @@ impl Schema {
                 let absent = |tree: &Value| AbsentField {
                     default: (!tree["default"].is_null()).then(|| tree["default"].to_string()),
                     is_required: tree["optional"] != true,
+                    is_nullable: tree["optional"] == true,
+                    default_of_type: None,
                 };
                 Self::structure(fields.iter().map(field).collect::<Result<_, &str>>()?)
                     .with_absent_fields(fields.iter().map(absent).collect())

@@ -24,6 +24,8 @@ pub struct DdlForms {
     pub adds_several_columns: bool,
     /// Returns the text after the type of an added column, with a leading space.
     pub added_column_options: fn(type_name: &str) -> &'static str,
+    /// The types whose default must be an expression in parentheses.
+    pub(crate) types_without_literal_default: &'static [&'static str],
     /// Returns the SQL that widens a column, without its last semicolon. If there is none, the error tells the
     /// user what to do, without a full stop.
     pub widening_statement: fn(&ColumnChange<'_>) -> Result<String, String>,
@@ -52,6 +54,7 @@ impl DdlForms {
         generated_key: "bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY",
         adds_several_columns: false,
         added_column_options: |_| "",
+        types_without_literal_default: &[],
         widening_statement: |ColumnChange { table, column, new_type, .. }| {
             Ok(format!("ALTER TABLE {table} ALTER COLUMN {column} SET DATA TYPE {new_type}"))
         },

@@ -47,6 +47,7 @@ pub static MYSQL: SqlDialect = SqlDialect {
         adds_several_columns: true,
         // The table's default character set may not cover all of Unicode.
         added_column_options: |of| if of == "longtext" { " CHARACTER SET utf8mb4" } else { "" },
+        types_without_literal_default: &["longtext", "longblob", "json"],
         widening_statement,
         widening_caveat: Some(super::ddl::LOSES_ATTRIBUTES),
         columns_max: 1017,

@@ -79,6 +79,8 @@ pub struct Mapping<T> {
     pub(crate) unclearable: Vec<usize>,
     /// The columns that get NULL for a certain placeholder, each with whether `""` is one.
     pub(crate) placeholder_columns: Vec<(usize, bool)>,
+    /// The columns whose values must not contain Debezium's placeholder for a large value.
+    pub(crate) overwriting_columns: Vec<usize>,
     /// The columns whose guessed types must not change a value.
     pub(crate) guessed_columns: Vec<usize>,
     /// The 64-bit float columns that must not change a whole number.
@@ -214,6 +216,7 @@ impl<T: Table> Mapping<T> {
         mapping.choose_exact_columns();
         mapping.choose_labelled_columns();
         mapping.choose_nullable_cells();
+        mapping.choose_overwriting_columns();
         mapping.identity = mapping.find_identity();
         mapping.check_session_zone()?;
         mapping.choose_zone_checks();
@@ -273,6 +276,7 @@ impl<T: Table> Mapping<T> {
             null_groups: Vec::new(),
             placeholder_columns: Vec::new(),
             unclearable: Vec::new(),
+            overwriting_columns: Vec::new(),
             guessed_columns: Vec::new(),
             doubles: Vec::new(),
             exact_columns: Vec::new(),

@@ -120,8 +120,6 @@ impl<'b> FieldSlotAssignment<'b> {
     fn drop_ignored<T: Table>(&mut self, mapping: &Mapping<T>) {
         if mapping.unknown == UnknownFieldPolicy::Ignore
             && mapping.flatten.is_none()
-            // The value of a change event may be the row, which is then checked for placeholders.
-            && !mapping.stores_whole_row(mapping.section.is_debezium)
             && self.fields.iter().any(Option::is_some)
         {
             let is_filled = |slot: usize| self.fields[slot].is_some();

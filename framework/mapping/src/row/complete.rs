@@ -7,12 +7,11 @@ use oncesink_engine::Reason;
 use super::{RowBuilder, updates_by_key};
 use crate::config::exclusions::Root;
 use crate::convert::ConversionContext;
-use crate::decode::debezium::is_unavailable;
 use crate::decode::error::RecordError;
 use crate::decode::json_merge;
 use crate::decode::object::FieldValue;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
-use crate::map::projection::{self, UnmappedFieldPart};
+use crate::map::projection::UnmappedFieldPart;
 use crate::route::step::RowStep;
 use crate::table::column::Table;
 use crate::value::Value;
@@ -29,22 +28,13 @@ impl<'b> RowBuilder<'b> {
         step: &RowStep<'_, 'b, T>,
     ) -> Result<(), RecordError> {
         let mapping = step.mapping;
-        // A custom SQL statement needs all its parameters.
-        if self.is_partial && mapping.is_statement() {
-            let message = "the source omitted a large value that the statement needs; set REPLICA IDENTITY FULL on \
-                 the source table";
-            return Err(RecordError::new(Reason::Rejected, message));
-        }
+        self.check_unavailable_values(step)?;
 
         if mapping.section.is_debezium {
             self.restore_omitted_nulls(step);
         }
         self.fill_missing_cells(mapping);
         self.fill_implied_nulls(step);
-
-        if mapping.section.is_debezium && updates_by_key(mapping) {
-            self.check_json_has_no_placeholder(step)?;
-        }
 
         let may_have_unmapped = !self.fields.unmapped.is_empty() || checks_outer_fields(mapping);
         if may_have_unmapped && mapping.unknown != UnknownFieldPolicy::Ignore {
@@ -85,27 +75,6 @@ impl<'b> RowBuilder<'b> {
                 self.cells[*column].get_or_insert(Value::Null);
             }
         }
-    }
-
-    /// Rejects a row if a JSON column would store the placeholder for a large value as part of an object.
-    fn check_json_has_no_placeholder<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
-        let mapping = step.mapping;
-        let is_in_unmapped_field = self.fields.unmapped.iter().any(|(_name, part)| match part {
-            UnmappedFieldPart::Whole(raw) => is_unavailable(raw),
-            _ => false,
-        });
-
-        // The column that `unknown_fields` names contains only the unmapped fields.
-        if is_in_unmapped_field && matches!(mapping.unknown, UnknownFieldPolicy::Column(_)) {
-            return Err(placeholder_in_json_error());
-        }
-
-        // A column that stores the whole row contains the mapped fields too.
-        let is_in_any_field = is_in_unmapped_field || self.is_partial;
-        if is_in_any_field && mapping.stores_whole_row(step.is_at_top()) {
-            return Err(placeholder_in_json_error());
-        }
-        Ok(())
     }
 
     /// Removes from the unmapped fields those that something else uses, such as another table mapping, and
@@ -154,8 +123,7 @@ impl<'b> RowBuilder<'b> {
             return Ok(());
         }
 
-        let mut json = String::new();
-        projection::write_object(&self.fields.unmapped, &mut json);
+        let Some(json) = self.unmapped_as_object(step)? else { return Ok(()) };
         let is_merged_into_stored_object = mapping.merge.fields.is_some();
         if is_merged_into_stored_object && json_merge::is_too_deep(&json) {
             let message = format!(
@@ -181,12 +149,4 @@ impl<'b> RowBuilder<'b> {
 #[inline]
 fn checks_outer_fields<T: Table>(mapping: &Mapping<T>) -> bool {
     mapping.checks_nested_fields && mapping.section.rows.is_some()
-}
-
-#[cold]
-fn placeholder_in_json_error() -> RecordError {
-    let message = "the source omitted a large value, which would be lost from the JSON document that \
-         contains it; map that field to its own column, or set REPLICA IDENTITY FULL on the \
-         source table";
-    RecordError::new(Reason::Rejected, message)
 }

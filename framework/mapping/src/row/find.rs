@@ -71,10 +71,10 @@ impl<'b> RowBuilder<'b> {
         Ok(match source {
             // The source is in the value.
             ColumnSource::Field(slot) => self.field_cell(mapping, column, *slot, context),
-            ColumnSource::Below(slot, path) => self
-                .unless_placeholder(self.fields.values[*slot], mapping, column)
-                .and_then(|field| field.below(path))
-                .map(convert),
+            ColumnSource::Below(slot, path) => {
+                let top = self.unless_placeholder(self.fields.values[*slot], mapping, column);
+                self.unless_placeholder(top.and_then(|top| top.below(path)), mapping, column).map(convert)
+            }
             ColumnSource::Row => step.row().map(|row| convert(row.into())),
             ColumnSource::Index => Some(Value::Uint(step.element.or(step.input.nth).unwrap_or(0) as u64)),
             ColumnSource::Value(path) => self.value_cell(step, column, path, context)?,

@@ -36,6 +36,7 @@ pub(crate) mod records;
 mod search_columns;
 mod shifted_times;
 mod soft_delete;
+mod unavailable;
 mod version;
 
 use oncesink_engine::{BadRecord, Reason};

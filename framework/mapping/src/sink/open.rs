@@ -68,7 +68,11 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                         continue;
                     }
 
-                    sink.tables.get(tx, (name.clone(), table), &section, before(topic)).await?
+                    let table = sink.tables.get(tx, (name.clone(), table), &section, before(topic)).await?;
+                    if section.is_copy() && section.adds_columns {
+                        section.has_rows = D::holds_rows(tx, &table).await?;
+                    }
+                    table
                 };
 
                 let mut expressions = Vec::new();

@@ -1,6 +1,7 @@
 //! Replica mode, and the refusals and warnings for tables that copy a source table.
 
 mod mode;
+mod new_columns;
 mod null_characters;
 mod publication;
 mod refusals;

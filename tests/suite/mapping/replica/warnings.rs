@@ -143,28 +143,6 @@ async fn an_account_that_cannot_see_triggers_gets_a_warning_on_mysql() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_new_column_comes_with_the_update_for_existing_rows() {
-    let mut pipeline = pipeline::<Sqlite>().await;
-    pipeline.target_options = REPLICA.into();
-    pipeline.sink_lines += "table.unknown_fields = 'add'";
-    pipeline.schema.execute("INSERT INTO t VALUES (1, NULL, 'old')").await;
-    let fields = [("id", "int32"), ("parent", "int32"), ("mail", "string")]
-        .map(|(name, of)| json!({ "field": name, "type": of }));
-    let after = json!({ "field": "after", "type": "struct", "fields": fields });
-    let value = json!({
-        "schema": { "type": "struct", "fields": [after, { "field": "op", "type": "string" }] },
-        "payload": { "op": "c", "after": { "id": 2, "parent": null, "mail": "new" } },
-    });
-    pipeline.kafka.produce(&pipeline.topic, [tombstone(&json!(2)).value(value.to_string())]).await;
-    let checked = pipeline.cli("check").await.assert_success();
-    assert!(checked.contains(r#"SET "mail" = <default>"#), "{checked}");
-    pipeline.cli("run --until-end").await.assert_failure(0, "is NULL in the existing rows");
-    let (_, rename) = checked.split_once("which the events lack, run ").expect(&checked);
-    pipeline.schema.execute(rename.split_once(". If").unwrap().0).await;
-    assert_eq!(pipeline.schema.texts("SELECT mail FROM t ORDER BY id").await, ["old", "new"]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn constraints_that_are_not_valid_are_named_on_postgres() {
     let mut pipeline = pipeline::<Schema>().await;
     pipeline.target_options = REPLICA.into();

@@ -39,6 +39,10 @@ fn structure(fields: &[(&str, Value)]) -> Value {
     json!({ "type": "struct", "fields": Vec::from_iter(fields.iter().map(field)) })
 }
 
+fn optional_text() -> Value {
+    json!({ "type": "string", "optional": true })
+}
+
 fn envelope(fields: &[(&str, Value)], payload: Value) -> String {
     json!({ "schema": structure(fields), "payload": payload }).to_string()
 }

@@ -16,7 +16,7 @@ fn of_shard(shard: &str, texts: &[&str]) -> Record {
     let (mut fields, mut payload) = (vec![("boatID", json!("int32"))], json!({ "boatID": 1 }));
     let key = envelope(&[fields[0].clone(), (SHARD, json!("string"))], json!({ "boatID": 1, SHARD: shard }));
     for name in texts {
-        fields.push((name, json!("string")));
+        fields.push((name, optional_text()));
         payload[name] = json!(shard);
     }
     Record::to(0).key(key).value(envelope(&fields, payload))

@@ -142,7 +142,7 @@ async fn tables_are_created_for_change_events_that_begin_with_a_delete<H: TestDa
     pipeline.run_until_end().await;
 
     // Run the same sink again, now that its tables exist.
-    pipeline.kafka.produce(&boats, [event("u", "A", 2, &[("name", json!("string"))])]).await;
+    pipeline.kafka.produce(&boats, [event("u", "A", 2, &[("name", optional_text())])]).await;
     pipeline.run_until_end().await;
     assert_eq!(columns(&pipeline, "boats").await, "code version name");
     assert_eq!(rows(&pipeline, "boats", "code, version, name").await, "A|2|x a |1 a|1");

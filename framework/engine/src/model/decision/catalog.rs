@@ -635,6 +635,57 @@ decisions! {
         manual: SNAPSHOTS_AND_VERSIONS,
     }
 
+    UnavailableValue {
+        name: "unavailable_value",
+        scope: Record,
+        situation: "Debezium's placeholder for an unchanged large value would overwrite that value, in a \
+            whole document, a parameter of `sql`, a Redis value or with `mode = \"replace\"`. Inserts and \
+            appends are exempt, and so is SQL that names the placeholder. With `format = \"debezium\"`, the \
+            code is `rejected` for the row of a copy, and for a parameter that takes one field, even in an \
+            `INSERT`.",
+        options: ["exclude", "sql"],
+        answers: [
+            "Set `REPLICA IDENTITY FULL` on the source table, update the row there, and `skip` the record."
+                => "Later events have the value, and write the whole row.",
+            "List the field in `exclude`, or test for the placeholder in `sql`."
+                => "The field is never stored, or the statement gets the placeholder.",
+        ],
+        manual: UNCHANGED_TOAST_VALUES,
+    }
+
+    RenamedColumn {
+        name: "renamed_column",
+        scope: Record,
+        situation: "A copy has rows, and a new field takes the place of a column that the event lacks. It \
+            has the same kind of type, and is between the same columns. Key columns do not count, and \
+            neither do columns with a default at the end of the table.",
+        options: [],
+        answers: [
+            "Rename the column, once no partition has events with the old name left."
+                => "The existing rows keep their values.",
+            "Add the column."
+                => "The existing rows get its default, and the old column stays.",
+        ],
+        manual: CHANGING_THE_SCHEMA,
+    }
+
+    NewColumn {
+        name: "new_column",
+        scope: Record,
+        situation: "A copy has rows, and a new field does not show what they have in the source. Its schema \
+            is missing, or it is required without a default, or optional with one. Or its default has a \
+            quote or a backslash, is no boolean, number, time or text, or is one that Debezium sends for a \
+            function: 0, `''`, `{}`, `CURRENT_USER`, 1970 or the nil UUID.",
+        options: [],
+        answers: [
+            "Confirm the value in the source, and run the printed `ALTER TABLE`."
+                => "The existing rows get that value.",
+            "Run the statement without `DEFAULT`."
+                => "The existing rows get NULL. If their values in the source differ, copy the table again.",
+        ],
+        manual: CHANGING_THE_SCHEMA,
+    }
+
     LostCascade {
         name: "lost_cascade",
         scope: Record,

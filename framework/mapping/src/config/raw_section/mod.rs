@@ -338,6 +338,7 @@ impl TryFrom<RawSection> for TableMappingSection {
             requires_primary_key: false,
             written_tables: Vec::new(),
             is_read_only: false,
+            has_rows: false,
             adds_columns,
             naming: written.names,
             excluded,

@@ -111,7 +111,7 @@ fn plain(scalar: &AvroScalar, tree: &Value) -> Schema {
 }
 
 /// Converts the default of a field to its JSON form. Avro writes bytes as the characters U+0000 to U+00FF.
-pub(super) fn absent_field(default: &Value, schema: &Schema) -> AbsentField {
+pub(super) fn absent_field(default: &Value, schema: &Schema, is_nullable: bool) -> AbsentField {
     let default = match (default, &schema.encoding) {
         (Value::Null, _) => None,
         (Value::String(text), Encoding::Bytes | Encoding::Decimal(_) | Encoding::Bits(_)) => {
@@ -119,5 +119,5 @@ pub(super) fn absent_field(default: &Value, schema: &Schema) -> AbsentField {
         }
         _ => Some(default.to_string()),
     };
-    AbsentField { default, is_required: false }
+    AbsentField { default, is_nullable, ..AbsentField::default() }
 }

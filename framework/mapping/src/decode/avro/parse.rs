@@ -127,7 +127,9 @@ impl SchemaParser {
         let fields = self.fields(tree, name.rsplit_once('.').map_or("", |(space, _)| space))?;
         let schema = hints::record(&name, tree).unwrap_or_else(|| {
             let absent = |(nth, field): (usize, &RecordField)| {
-                hints::absent_field(&tree["fields"][nth]["default"], &self.schema(field.of))
+                let is_nullable = matches!(&self.nodes[field.of].shape, AvroLayout::Union(branches)
+                    if branches.iter().any(|branch| self.nodes[*branch].is_null()));
+                hints::absent_field(&tree["fields"][nth]["default"], &self.schema(field.of), is_nullable)
             };
             Schema::structure(
                 fields.iter().map(|field| (field.name.clone(), self.schema(field.of))).collect(),

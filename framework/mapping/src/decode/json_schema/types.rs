@@ -176,12 +176,7 @@ impl<'f> TypeResolver<'f> {
         members.sort_by_cached_key(|(_, tree)| {
             tree.get("connect.index").and_then(|index| index.raw.parse().ok()).unwrap_or(usize::MAX)
         });
-        let defaults = members
-            .iter()
-            .map(|(_, tree)| tree.get("default").map(|default| default.raw).filter(|raw| *raw != "null"));
-        let absent = Vec::from_iter(
-            defaults.map(|raw| AbsentField { default: raw.map(str::to_owned), is_required: false }),
-        );
+        let absent = Vec::from_iter(members.iter().map(|(_, tree)| absent_field(tree)));
         let fields = members.into_iter().map(|(name, tree)| Ok((name.to_string(), self.schema(Some(tree))?)));
         Ok(Schema::structure(fields.collect::<Result<_, String>>()?).with_absent_fields(absent))
     }
@@ -201,6 +196,21 @@ impl<'f> TypeResolver<'f> {
 /// Returns the amount of work for one field, whose name has to be copied.
 fn weight(name: &str) -> usize {
     1 + name.len() / 32
+}
+
+/// Kafka Connect writes an optional field as a choice between null and its type, which has the default.
+fn absent_field(tree: &SchemaTree<'_>) -> AbsentField {
+    let default_of = |tree: &SchemaTree<'_>| {
+        tree.get("default").filter(|default| default.raw != "null").map(|default| default.raw.to_owned())
+    };
+    let sides = [tree.list("oneOf"), tree.list("anyOf")].concat();
+
+    AbsentField {
+        default: default_of(tree),
+        is_required: false,
+        is_nullable: sides.iter().chain([&tree]).any(|side| words(side).contains(&"null")),
+        default_of_type: sides.iter().find_map(|side| default_of(side)),
+    }
 }
 
 /// Returns the names in `type`, or else the types of the values in `enum` and `const`. They are sorted and

@@ -12,7 +12,7 @@ use super::known::{self, WellKnownType};
 use super::message::{FieldPresence, FieldType, JsonForm, MessageField, MessageType};
 use super::source::ProtoSource;
 use super::wire::{DELIMITED, EnumNames, GROUP, ScalarType};
-use crate::decode::schema::{DEPTH_MAX, Encoding, LogicalType, Schema};
+use crate::decode::schema::{AbsentField, DEPTH_MAX, Encoding, LogicalType, Schema};
 use crate::value::EpochUnit;
 
 /// Builds all message types of a source, in the order of their indices.
@@ -237,7 +237,12 @@ fn schema(declared: &MessageDescriptor, shape: JsonForm, fields: &[MessageField]
             Schema::new(Encoding::VariableDecimal, LogicalType::VariableDecimal)
         }
         JsonForm::Object => {
+            let absent = |field: &MessageField| AbsentField {
+                is_nullable: field.count == FieldPresence::Optional,
+                ..AbsentField::default()
+            };
             Schema::structure(fields.iter().map(|field| (field.name.clone(), of_all(field))).collect())
+                .with_absent_fields(fields.iter().map(absent).collect())
         }
     }
 }

@@ -505,11 +505,7 @@ impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
                 column.from.as_ref().map(|_| column.name.clone()),
             )
         });
-        let new = |column: &&ProposedColumn| NewColumn {
-            name: column.name.clone(),
-            of: column.of,
-            is_array: column.is_array,
-        };
+        let new = |column: &&ProposedColumn| NewColumn::new(column.name.clone(), column.of, column.is_array);
         let layout = TableLayout {
             columns: columns.iter().map(new).collect(),
             key: self.primary.len(),

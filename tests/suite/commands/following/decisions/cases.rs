@@ -573,6 +573,52 @@ pub(super) fn case(decision: Decision) -> Case {
             prints  {"table":"t","upsert":{"id":1,"__lsn":5}}
         "#]),
 
+        Decision::UnavailableValue => (Setting::Offline, r#"
+            table   id bigint PRIMARY KEY, doc jsonb
+            mapping mode = "upsert"; delete = "none"; columns.doc = "value"
+            line    {"key":1,"value":{"n":2,"body":"__debezium_unavailable_value"}}
+            provoke 0
+        "#, &[r#"
+            says    <<Set REPLICA IDENTITY FULL on the source table, update the row there and skip this record>>
+            forget
+            line    {"key":1,"value":{"n":2,"body":"long"}}
+            prints  {"table":"t","upsert":{"id":1,"doc":{"n":2,"body":"long"}}}
+        "#, r#"
+            mapping <<add the field to (exclude)>> = [<<("\w+") has Debezium>>]
+            prints  {"table":"t","upsert":{"id":1,"doc":{"n":2}}}
+        "#]),
+
+        Decision::RenamedColumn => (Setting::Postgres, r#"
+            table   id bigint PRIMARY KEY, email text
+            sql     INSERT INTO $T VALUES (1, 'old')
+            mapping format = "debezium"; unknown_fields = "add"
+            record  {"id":2} {"schema":{"type":"struct","fields":[{"field":"id","type":"int64"},
+                    {"field":"mail","type":"string","optional":true}]},"payload":{"id":2,"mail":"new"}}
+            provoke 3 oncesink check
+        "#, &[r#"
+            sql     <<If it was renamed, .*? run: (.*?;)>>
+            rows    id, mail => 1|old; 2|new
+        "#, r#"
+            sql     <<If it is new, .*? run: (.*?;)>>
+            rows    id, email, mail => 1|old|null; 2|null|new
+        "#]),
+
+        Decision::NewColumn => (Setting::Postgres, r#"
+            table   id bigint PRIMARY KEY
+            sql     INSERT INTO $T VALUES (1)
+            mapping format = "debezium"; unknown_fields = "add"
+            record  {"id":2} {"schema":{"type":"struct","fields":[{"field":"id","type":"int64"},
+                    {"field":"n","type":"int32","optional":true,"default":3}]},"payload":{"id":2,"n":7}}
+            provoke 3 oncesink check
+        "#, &[r#"
+            sql     <<Confirm that in the source, and run: (.*?;)>>
+            rows    id, n => 1|3; 2|7
+        "#, r#"
+            says    <<For NULL, omit the DEFAULT>>
+            sql     <<run: (ALTER TABLE .*?) DEFAULT>>
+            rows    id, n => 1|null; 2|7
+        "#]),
+
         Decision::LostCascade => (Setting::Postgres, r#"
             table   id bigint PRIMARY KEY
             sql     CREATE TABLE child (parent bigint REFERENCES $T ON DELETE CASCADE)
