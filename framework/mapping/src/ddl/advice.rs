@@ -121,11 +121,9 @@ impl<T: Table> RowStep<'_, '_, T> {
     /// Appends advice to the message of a record that is bad because of a value.
     #[cold]
     pub(crate) fn with_advice(&self, row: &RowBuilder<'_>, mut bad: Box<BadRecord>) -> Box<BadRecord> {
-        self.ask_about_new_columns(&mut bad);
+        self.complete_cause(&mut bad);
 
         let columns = self.mapping.table.columns();
-        self.add_big_endian_advice(&mut bad);
-
         let reports_all_fields = self.action == RowAction::Write && RowBuilder::is_readable_after(&bad);
         let reported = (0..columns.len())
             .filter(|index| reports_all_fields || bad.column.as_ref() == Some(&columns[*index].name));
@@ -136,8 +134,11 @@ impl<T: Table> RowStep<'_, '_, T> {
         bad
     }
 
-    /// This belongs to the cause, because `check` has no separate advice for a key that cannot be decoded.
-    pub(crate) fn add_big_endian_advice(&self, bad: &mut BadRecord) {
+    /// Adds to an error what `check` does not print with its SQL: the decision about a new column, and the advice
+    /// for a key that cannot be decoded.
+    pub(crate) fn complete_cause(&self, bad: &mut BadRecord) {
+        self.ask_about_new_columns(bad);
+
         let columns = 0..self.mapping.table.columns().len();
         bad.message.extend(columns.filter_map(|index| self.big_endian_advice(index)));
     }

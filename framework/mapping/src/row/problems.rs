@@ -118,7 +118,7 @@ impl<'b> RowBuilder<'b> {
         }
 
         if let Some(first) = errors.first_mut() {
-            step.add_big_endian_advice(first);
+            step.complete_cause(first);
         }
         errors
     }
