@@ -15,7 +15,7 @@ use oncesink::internal::custom_sink::stray_commit;
 use oncesink::internal::kafka::{GroupMembers, PartitionBounds, TopicState};
 use oncesink::internal::manual::RECOVERING_OFFSETS;
 use oncesink::internal::store::halts::{
-    HARMLESS_START, HaltKind, IF_RENAMED, NeededReset, SKIP_EXPIRED, WRITE_OVERTAKEN,
+    ACCEPT_GAPS, HARMLESS_START, HaltKind, IF_RENAMED, NeededReset, SKIP_EXPIRED, WRITE_OVERTAKEN,
 };
 use oncesink::internal::store::pauses::{PauseScope, PausedRowReason, Pauses};
 use oncesink::internal::store::{StoredState, waits_at_record};
@@ -446,6 +446,10 @@ fn needs_operator(
         }
         (Some(_), _) if is_expired => {
             diagnosis.set(PartitionState::Stopped, reason, Some(facts.skip_expired(row)))
+        }
+        (Some(HaltKind::PurgedGap), _) => {
+            let accept = command_line("resume", facts.sink, "--accept-damage", REASON);
+            diagnosis.set(PartitionState::Stopped, reason, Some(SuggestedCommand::new(ACCEPT_GAPS, accept)));
         }
         (Some(HaltKind::PartialCommit), _) => {
             diagnosis.set(PartitionState::Stopped, reason, Some(facts.resume("To accept the gap")));

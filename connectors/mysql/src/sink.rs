@@ -99,6 +99,10 @@ impl Database for Mysql {
         plan.has_inferred_delete()
     }
 
+    async fn grant_for_foreign_keys(tx: &mut Tx, table: &Table) -> Result<Option<String>, SinkError> {
+        Ok(catalog::grant_for_foreign_keys(tx, table).await?)
+    }
+
     async fn delete_action(tx: &mut Tx, table: &Table) -> Result<Option<String>, SinkError> {
         Ok(catalog::delete_action(tx, table).await?)
     }

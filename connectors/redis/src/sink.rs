@@ -214,6 +214,10 @@ impl SinkFacts for RedisSink {
         })
     }
 
+    fn deletes(&self, topic: &str) -> bool {
+        self.mappings(topic).iter().any(|mapping| mapping.deletes)
+    }
+
     fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
         self.extractor.has_key_only_in_value(record, |section| {
             let OperationMapping { key, member, .. } = &self.mappings(record.topic())[section];

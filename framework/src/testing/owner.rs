@@ -158,6 +158,7 @@ impl<S: Store> SimulatedOwner<S> {
             took: PhaseDurations::default(),
             inbox: None,
             swaps: None,
+            gaps: None,
         };
         Box::pin(attempt.run(self.connection.take()))
     }
@@ -352,6 +353,7 @@ pub(crate) fn describe_outcome(outcome: &TransactionOutcome) -> String {
             "a schema is missing. Provide it to the kit with Schemas::fixed".to_owned()
         }
         TransactionOutcome::DuplicateId => "an event id is already stored".to_owned(),
+        TransactionOutcome::PurgedGap(_, reason) => reason.clone(),
         TransactionOutcome::Withdrawn => "withdrawn".to_owned(),
         TransactionOutcome::InDoubt(failure, _) => format!("in doubt: {failure}"),
     }

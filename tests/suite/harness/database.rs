@@ -27,6 +27,11 @@ pub(crate) trait TestDatabase: Sized + Send + Sync + 'static {
     /// Runs one or more statements, separated by semicolons.
     async fn execute(&self, sql: &str);
 
+    /// Runs statements in this database as an account that may create others.
+    async fn execute_as_root(&self, sql: &str) {
+        self.execute(sql).await;
+    }
+
     /// Returns the first column of a query as text.
     async fn texts(&self, sql: &str) -> Vec<String>;
 

@@ -33,6 +33,10 @@ impl TestDatabase for Mysql {
         fetch_rows(&self.pool, sql).await;
     }
 
+    async fn execute_as_root(&self, sql: &str) {
+        self.database.execute_as_root(&format!("USE {}; {sql}", self.database.name())).await;
+    }
+
     async fn texts(&self, sql: &str) -> Vec<String> {
         fetch_rows(&self.pool, sql).await.iter().map(text).collect()
     }

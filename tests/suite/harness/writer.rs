@@ -285,6 +285,7 @@ impl Connector for Claimed {
             policy: OnBadRecord::DeadLetter,
             inbox: None,
             swaps: None,
+            gaps: None,
             must_reopen_sink: reread,
             call_max: Duration::from_secs(300),
             next_sink_number: 0,

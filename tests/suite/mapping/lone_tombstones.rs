@@ -23,9 +23,15 @@ fn configure(pipeline: &mut TestPipeline<Sqlite>, sink: &str, mapping: &str) {
     pipeline.sink_lines = format!("{sink}\ntable = {{ table = 't', format = 'debezium', {mapping} }}");
 }
 
+async fn compacted() -> TestPipeline<Sqlite> {
+    let pipeline = TestPipeline::<Sqlite>::create("lone", 1).await;
+    pipeline.kafka.replace_topic_config(&pipeline.topic, &[("cleanup.policy", "compact,delete")]).await;
+    pipeline
+}
+
 /// Returns a pipeline that has written the rows 1 and 2 from the offsets 0 and 1.
 async fn started(sink: &str, mapping: &str) -> TestPipeline<Sqlite> {
-    let mut pipeline = TestPipeline::<Sqlite>::create("lone", 1).await;
+    let mut pipeline = compacted().await;
     pipeline.schema.execute("CREATE TABLE t (id integer PRIMARY KEY, lsn bigint)").await;
     configure(&mut pipeline, sink, mapping);
 
@@ -59,6 +65,19 @@ async fn run_and_verify_apply_a_lone_tombstone_but_not_that_of_a_resent_delete()
 
     pipeline.schema.execute("INSERT INTO t VALUES (1, 5)").await;
     assert_eq!(pipeline.cli("verify").await.code, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_topic_that_is_not_compacted_has_no_lone_tombstone() {
+    for mapping in [NEWER, FILTERED] {
+        let pipeline = started("", mapping).await;
+        pipeline.kafka.clear_topic_config(&pipeline.topic).await;
+        produce_lone(&pipeline, 1).await;
+
+        pipeline.run_until_end().await;
+        assert_eq!(ids(&pipeline).await, ["1", "2"]);
+        pipeline.cli("verify").await.assert_success();
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -98,7 +117,7 @@ async fn a_replay_judges_the_tombstone_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_first_load_skips_what_would_be_bad() {
-    let mut pipeline = TestPipeline::<Sqlite>::create("lone", 1).await;
+    let mut pipeline = compacted().await;
     pipeline.schema.execute("CREATE TABLE t (id integer PRIMARY KEY)").await;
     configure(&mut pipeline, "", FILTERED);
 

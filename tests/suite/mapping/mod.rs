@@ -23,6 +23,7 @@ mod partial_upserts;
 mod partitioned_tables;
 pub(crate) mod payloads;
 mod producer_changes;
+mod purged_tombstones;
 pub(crate) mod random;
 mod registry;
 mod replica;

@@ -81,10 +81,24 @@ async fn a_declared_unit_that_as_would_move_beyond_the_year_9999_makes_the_recor
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_declared_unit_that_as_would_move_to_january_1970_needs_a_decision() {
+    let mut pipeline = pipeline::<Sqlite>("at timestamp", "columns.at = { as = 'epoch-us' }").await;
+    pipeline.sink_lines.push_str("\non_bad_record = 'skip'");
+    produce(&pipeline, [declared_time(1, MILLIS, SECONDS * 1000 + 1)]).await;
+    pipeline.cli("run --until-end").await.assert_failure(4, "decision early_time: ");
+
+    configure(&mut pipeline, "columns.at = { as = 'time' }, zone = 'UTC'");
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.texts("SELECT substr(at, 1, 4) FROM t").await, ["2026"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_more_plausible_declared_unit_is_reported_even_if_few_records_have_it() {
     let pipeline = pipeline::<Sqlite>("at timestamp", "columns.at = { as = 'epoch-us' }").await;
     let plain = (1..=30).map(|id| json!({ "id": id, "at": SECONDS * 1_000_000 }));
-    produce(&pipeline, plain.chain([declared_time(31, MILLIS, SECONDS * 1000)])).await;
+    // As a whole minute in 1970, this time does not make its record bad.
+    let whole_minute = SECONDS / 60_000 * 60_000_000;
+    produce(&pipeline, plain.chain([declared_time(31, MILLIS, whole_minute)])).await;
 
     check_and_run(&pipeline, "overrides the unit \"epoch-ms\"", true).await;
     assert_eq!(pipeline.schema.texts("SELECT substr(at, 1, 10) FROM t WHERE id = 31").await, ["1970-01-21"]);

@@ -34,7 +34,7 @@ use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
 pub(crate) use charset::{Collation, trimmed};
-pub(crate) use delete_action::delete_action;
+pub(crate) use delete_action::{delete_action, grant_for_foreign_keys};
 #[cfg(feature = "testing")]
 pub(crate) use kind::{CatalogColumnType, NAMES};
 pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};

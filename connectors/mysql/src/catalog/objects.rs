@@ -125,26 +125,40 @@ pub(crate) async fn hidden_triggers(tx: &mut Tx, table: &Table) -> Result<Option
     Ok(Some(TableObject::HiddenTriggers { fix }))
 }
 
-/// Returns whether our account has the TRIGGER privilege, without which the server lists no triggers. Unlike
-/// `information_schema`, SHOW GRANTS includes the privileges of active roles.
+/// Returns whether our account has the TRIGGER privilege, without which the server lists no triggers.
 pub(super) async fn sees_triggers(tx: &mut Tx, table: &Table) -> Result<bool, sqlx::Error> {
-    let rows = tx.sql().fetch_all("SHOW GRANTS").await?;
-    let lines = rows.iter().map(|row| row.try_get_unchecked(0)).collect::<Result<Vec<&str>, _>>()?;
-    let has_line = |keyword: &str, scope: &str| lines.iter().any(|line| names_trigger(line, keyword, scope));
-
-    // A partial revoke exempts one database from a global privilege, and affects no other grant.
-    let database = format!("{}.*", quote::identifier(&table.schema));
-    let is_global = has_line("GRANT", "*.*") && !has_line("REVOKE", &database);
-
-    Ok(is_global || has_line("GRANT", &database) || has_line("GRANT", &table.sql()))
+    let grants = Grants::read(tx).await?;
+    Ok(grants.cover_database("TRIGGER", table) || grants.has_line("GRANT", "TRIGGER", &table.sql()))
 }
 
-/// Returns whether a line of SHOW GRANTS begins with this keyword, and covers the TRIGGER privilege on a scope.
-fn names_trigger(line: &str, keyword: &str, scope: &str) -> bool {
-    let Some((privileges, rest)) = line.strip_prefix(keyword).and_then(|rest| rest.split_once(" ON ")) else {
-        return false;
-    };
+/// The lines of SHOW GRANTS. Unlike `information_schema`, they include the privileges of active roles.
+pub(super) struct Grants(Vec<String>);
 
-    privileges.trim_start().split(", ").any(|privilege| matches!(privilege, "TRIGGER" | "ALL PRIVILEGES"))
-        && rest.replace("\\_", "_").starts_with(&format!("{scope} "))
+impl Grants {
+    pub(super) async fn read(tx: &mut Tx) -> Result<Self, sqlx::Error> {
+        let rows = tx.sql().fetch_all("SHOW GRANTS").await?;
+        rows.iter().map(|row| row.try_get_unchecked(0)).collect::<Result<_, _>>().map(Self)
+    }
+
+    /// Returns whether our account has a privilege on the whole database of a table.
+    pub(super) fn cover_database(&self, privilege: &str, table: &Table) -> bool {
+        // A partial revoke exempts one database from a global privilege, and affects no other grant.
+        let database = format!("{}.*", quote::identifier(&table.schema));
+        let is_global =
+            self.has_line("GRANT", privilege, "*.*") && !self.has_line("REVOKE", privilege, &database);
+
+        is_global || self.has_line("GRANT", privilege, &database)
+    }
+
+    /// Returns whether a line begins with this keyword, and covers a privilege on a scope.
+    fn has_line(&self, keyword: &str, privilege: &str, scope: &str) -> bool {
+        let mut lines = self.0.iter().filter_map(|line| line.strip_prefix(keyword)?.split_once(" ON "));
+        lines.any(|(privileges, rest)| {
+            privileges
+                .trim_start()
+                .split(", ")
+                .any(|listed| listed == privilege || listed == "ALL PRIVILEGES")
+                && rest.replace("\\_", "_").starts_with(&format!("{scope} "))
+        })
+    }
 }

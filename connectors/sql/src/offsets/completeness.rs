@@ -8,9 +8,11 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use oncesink_engine::Failure;
+use oncesink_engine::internal::store::events::EventKind;
 use oncesink_engine::store::Mark;
+use oncesink_engine::{Failure, TopicPartition};
 
+use super::events::write_event;
 use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
 use crate::bookkeeping::COMPLETENESS_SINCE;
 
@@ -28,6 +30,36 @@ pub async fn note_complete(store: &impl SqlStore, marks: &[Mark]) -> Result<(), 
             }
         }
     }
+    store.finish(transaction).await
+}
+
+/// See [`oncesink_engine::internal::store::BuiltInStore::completeness`].
+pub async fn completeness<S: SqlStore>(
+    store: &S,
+    place: &TopicPartition,
+) -> Result<Option<(i64, Option<i64>)>, Failure> {
+    let mut transaction = store.begin_read().await?;
+    let mut rows = Vec::new();
+    if has_completeness_table(&mut transaction).await? {
+        let query = format!(
+            "SELECT c.until_ms, {} FROM @completeness@ AS c
+             JOIN @offsets@ AS o ON o.consumer_group = c.consumer_group AND o.topic = c.topic
+             WHERE c.consumer_group = $1 AND c.topic = $2 AND o.partition_id = $3 AND c.until_ms IS NOT NULL",
+            (S::Transaction::DIALECT.milliseconds)("o.record_timestamp")
+        );
+        let values = [store.group().into(), (&*place.topic).into(), place.partition.into()];
+        rows = transaction.fetch(&query, &values).await?;
+    }
+    store.finish(transaction).await?;
+
+    rows.first().map(|row| Ok((row.int(0)?, row.maybe_int(1)?))).transpose()
+}
+
+/// See [`oncesink_engine::internal::store::BuiltInStore::accept_gap`].
+pub async fn accept_gap(store: &impl SqlStore, place: &TopicPartition, reason: &str) -> Result<(), Failure> {
+    let mut transaction = store.begin_write().await?;
+    clear_completeness(store, &mut transaction, &place.topic).await?;
+    write_event(store, &mut transaction, place, &EventKind::DamageAccepted.with_reason(reason)).await?;
     store.finish(transaction).await
 }
 

@@ -4,17 +4,20 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use oncesink_engine::internal::names;
 use oncesink_engine::internal::store::LeaderEpochs;
 use oncesink_engine::internal::store::controls::{
     DeadLetterRangeSource, EventFilter, OperatorControls, StoredEvent,
 };
 use oncesink_engine::internal::store::copies::OriginalOffsets;
 use oncesink_engine::internal::store::events::EventKind;
+use oncesink_engine::internal::store::halts::HaltKind;
 use oncesink_engine::internal::store::pauses::{PauseScope, Pauses};
 use oncesink_engine::internal::unknown_fields::RecentField;
 use oncesink_engine::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
 use oncesink_engine::{Failure, TopicPartition};
 
+use super::completeness::accept_gap;
 use super::summary::EventSummary;
 use super::{EventQuery, SqlStore, copies, operator, pause, recent_events};
 
@@ -75,6 +78,32 @@ impl<S: SqlStore> OperatorControls for SqlOperatorControls<'_, S> {
 
     async fn end_pauses(&self, scopes: &[PauseScope], reason: &str) -> Result<(), Failure> {
         pause::end_pauses(self.0, scopes, reason).await
+    }
+
+    async fn accept_damage(&self, reason: &str) -> Result<Option<String>, Failure> {
+        let query = "SELECT topic, partition_id, state, state_reason FROM @offsets@
+                     WHERE consumer_group = $1 AND state = 'stuck' ORDER BY topic, partition_id";
+        let mut transaction = self.0.begin_read().await?;
+        let rows = transaction.fetch(query, &[self.0.group().into()]).await?;
+        self.0.finish(transaction).await?;
+
+        let mut accepted = Vec::new();
+        for row in rows {
+            let (place, state, why) = (row.partition(0)?, row.maybe_text(2)?, row.maybe_text(3)?);
+            if HaltKind::of(state.as_deref(), why.as_deref()) != Some(HaltKind::PurgedGap) {
+                continue;
+            }
+
+            accept_gap(self.0, &place, reason).await?;
+            // A refusal means that the partition has continued in the meantime.
+            if let Err(CommandError::Failed(failure)) = operator::resume(self.0, &place, Some(reason)).await {
+                return Err(failure);
+            }
+            accepted.push(place.to_string());
+        }
+
+        let places = names::list(accepted.iter().map(String::as_str));
+        Ok((!accepted.is_empty()).then(|| format!("the gaps in {places} may hide deletes")))
     }
 
     async fn move_to_copy(

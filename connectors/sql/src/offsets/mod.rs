@@ -42,7 +42,7 @@ pub mod optional_table;
 mod methods;
 mod shared_methods;
 
-pub use self::completeness::note_complete;
+pub use self::completeness::{accept_gap, completeness, note_complete};
 pub use self::controls::SqlOperatorControls;
 pub use self::copies::has_rows_at_reused_offsets;
 pub use self::dead_letters::SqlDeadLetterStore;

@@ -102,6 +102,17 @@ macro_rules! with_shared_methods {
                     $crate::internal::offsets::group_identities(self).await
                 }
 
+                async fn completeness(
+                    &self,
+                    place: &engine::TopicPartition,
+                ) -> Result<Option<(i64, Option<i64>)>, engine::Failure> {
+                    $crate::internal::offsets::completeness(self, place).await
+                }
+
+                async fn accept_gap(&self, place: &engine::TopicPartition, reason: &str) -> Result<(), engine::Failure> {
+                    $crate::internal::offsets::accept_gap(self, place, reason).await
+                }
+
                 async fn note_epochs(&self, epochs: &[(engine::store::Row, i32)]) -> Result<(), engine::Failure> {
                     $crate::internal::offsets::note_epochs(self, epochs).await
                 }

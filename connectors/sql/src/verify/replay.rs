@@ -135,9 +135,14 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
         let (range, mut ends) = (part.interval(), vec![self.sources.partitions[source].gaps.compacted_until]);
         let absent = length(range) - part.read() as u64;
         self.sources.partitions[source].has_empty_offsets |= absent > 0;
-        if absent == 0 || !self.sources.may_be_compacted(&self.logs, source).await? {
+        if absent == 0 {
             return Ok(ends);
         }
+        if !self.sources.may_be_compacted(&self.logs, source).await? {
+            part.slice().rule_out_compaction();
+            return Ok(ends);
+        }
+
         let (partition, mut next) = (&mut self.sources.partitions[source], range.from);
         partition.compacted_offsets += absent;
         for offset in part.records().map(|record| record.offset()).chain([range.to]) {

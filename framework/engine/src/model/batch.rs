@@ -14,6 +14,7 @@ use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, PoisonError};
 
 use self::tail::SliceLead;
@@ -74,6 +75,8 @@ pub struct Slice {
     place: TopicPartition,
     interval: Interval,
     lead: SliceLead,
+    /// Whether the topic is known not to be compacted. That is found out only if it matters.
+    is_uncompacted: AtomicBool,
     end: SliceEnd,
     entries: Vec<RecordEntry>,
     headers: Vec<HeaderSpan>,
@@ -179,6 +182,7 @@ impl SliceBuilder {
             place,
             interval: Interval::empty(from),
             lead: SliceLead::at(from, from == 0),
+            is_uncompacted: AtomicBool::new(false),
             end: SliceEnd::default(),
             entries: Vec::new(),
             headers: Vec::new(),

@@ -60,6 +60,8 @@ sections! {
     COPY_IN_MYSQL: "guides/copying-a-database.md", Heading("A copy in MySQL or SQLite");
     MYSQL_SOURCE: "guides/copying-a-database.md", Heading("A MySQL source");
     HEADER_LINES: "guides/csv-and-text.md", Heading("Header lines");
+    EVENTS_WITHOUT_A_SCHEMA: "guides/debezium.md", Heading("JSON events without a schema");
+    OTHER_VALUES: "guides/debezium.md", Heading("Other values");
     SNAPSHOTS_AND_VERSIONS: "guides/debezium.md", Heading("Snapshots and versions");
     TRUNCATE_EVENTS: "guides/debezium.md", Heading("Truncate events");
     COMPACTED_TOPICS: "guides/debezium.md", Heading("Compacted topics");

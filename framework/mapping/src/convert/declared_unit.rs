@@ -1,11 +1,13 @@
 //! Reads a time whose schema declares another unit than the option `as`.
 //!
-//! Invariant: `as` wins for a declared number, because some producers declare the wrong unit. A Protobuf
-//! `Timestamp` is not a number, so `as` has no unit to correct there.
+//! Invariant: `as` wins for a declared number, because some producers declare the wrong unit. The number is bad
+//! if only the declared unit gives a likely time. A Protobuf `Timestamp` is not a number, so `as` has no unit to
+//! correct there.
 
 use std::cmp::Ordering;
 
 use oncesink_engine::Reason;
+use oncesink_engine::internal::Decision;
 
 use super::{ColumnConverter, ConversionResult, unchanged};
 use crate::decode::arena::RecordArena;
@@ -59,6 +61,15 @@ impl UnitConflict {
             return Ok(Value::Formatted { json, reading: Some(declared), uses_zone: true });
         }
 
+        if !self.is_time_of_day && is_recent_only_in(json, self.configured, self.declared) {
+            let what = format!(
+                "a time in January 1970 with as = {:?} (its schema declares {:?}; {FOLLOW_THE_SCHEMA})",
+                ValueInterpretation::Epoch(self.configured).name(),
+                declared.name()
+            );
+            return Err(undecided_unit(&what));
+        }
+
         // The connector would reject a count that overflows too, but without this advice.
         let is_before_10000 = |unit| micros(json, unit).is_some_and(|micros| micros < YEAR_10000);
         if is_before_10000(self.configured) || !is_before_10000(self.declared) {
@@ -86,10 +97,50 @@ impl UnitConflict {
     }
 }
 
+/// Returns whether a count is in January 1970 in `unit`, and from 1980 to 2060 in `larger`. A whole minute does
+/// not count, because such a time is likely to be a marker, or a time of day without a date.
+pub(super) fn is_recent_only_in(json: &str, unit: EpochUnit, larger: EpochUnit) -> bool {
+    const MINUTE: i64 = 60_000_000;
+    const FROM_1980_TO_2060: std::ops::Range<i64> = 3652 * DAY..33_238 * DAY;
+
+    micros(json, unit).is_some_and(|micros| (0..31 * DAY).contains(&micros) && micros % MINUTE != 0)
+        && micros(json, larger).is_some_and(|micros| FROM_1980_TO_2060.contains(&micros))
+}
+
+/// Returns the error for a count that is likely to have a larger unit, but may be meant as it is.
+pub(super) fn undecided_unit(what: &str) -> ConversionError {
+    ConversionError::new(Decision::EarlyTime.reason(), Decision::EarlyTime.label(what))
+}
+
 /// Converts a count of any unit to microseconds. Returns `None` if they do not fit in 64 bits.
 fn micros(json: &str, unit: EpochUnit) -> Option<i64> {
     match unit {
         EpochUnit::Days => value::integer::<i64>(json).ok()?.checked_mul(DAY),
         _ => value::micros(json, unit).ok(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_odd_time_in_january_1970_suggests_a_larger_unit() {
+        use EpochUnit::{Days, Microseconds, Milliseconds, Seconds};
+
+        for (count, unit, larger, expected) in [
+            ("1796026500000", Microseconds, Milliseconds, true),
+            ("1796026501", Milliseconds, Seconds, true),
+            ("20787", Milliseconds, Days, true),
+            ("315532800001", Microseconds, Milliseconds, true),
+            // These are a whole minute, before 1980, in February, negative, and after 2060.
+            ("1796040000000", Microseconds, Milliseconds, false),
+            ("315532799999", Microseconds, Milliseconds, false),
+            ("2678400000001", Microseconds, Milliseconds, false),
+            ("-1796026500000", Microseconds, Milliseconds, false),
+            ("2871763201", Microseconds, Seconds, false),
+        ] {
+            assert_eq!(is_recent_only_in(count, unit, larger), expected, "{count}");
+        }
     }
 }

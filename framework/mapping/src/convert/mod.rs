@@ -77,6 +77,8 @@ pub(crate) struct ColumnConverter {
     session_zone: Option<Zone>,
     /// Whether a time column takes MySQL's range of -838:59:59 to 838:59:59.
     has_long_times: bool,
+    /// Whether the values are for a column of signed integers. A Rust type of that class may be unsigned.
+    is_signed_column: bool,
     /// Whether the options leave a value without a schema as it is, unless it is a zero date.
     is_idle: bool,
     /// Whether they leave every such value as it is.
@@ -153,6 +155,7 @@ impl ColumnConverter {
             session_zone,
             utc_suffix: if class == Class::Untyped && is_unzoned { "" } else { "Z" },
             has_long_times: types.is_some_and(|types| types.has_long_times),
+            is_signed_column: class == Class::Integer,
             is_idle,
             keeps_plain_values: is_idle,
             takes_typed: takes != AcceptedValueKind::Unsupported
@@ -185,6 +188,7 @@ impl ColumnConverter {
             utc_suffix: "Z",
             session_zone: None,
             has_long_times: false,
+            is_signed_column: false,
             is_idle: true,
             keeps_plain_values: true,
             takes_typed: false,
@@ -291,10 +295,11 @@ impl ColumnConverter {
         );
         let is_plain = |schema: &Schema| {
             matches!(schema.encoding, Encoding::Plain)
-                && !matches!(
-                    schema.logical_type,
-                    LogicalType::Float32 | LogicalType::Float64 | LogicalType::Year
-                )
+                && match schema.logical_type {
+                    LogicalType::Float32 | LogicalType::Float64 | LogicalType::Year => false,
+                    LogicalType::Uint64 => field.value.as_i64().is_none_or(|number| number >= 0),
+                    _ => true,
+                }
         };
 
         fits_column

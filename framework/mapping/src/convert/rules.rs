@@ -4,6 +4,7 @@
 //! without a schema. The rules for particular sources and types are in the neighbouring modules.
 
 use oncesink_engine::Reason;
+use oncesink_engine::internal::Decision;
 
 use super::options::ValueConversion;
 use super::{
@@ -111,6 +112,10 @@ impl ColumnConverter {
             return converted;
         }
 
+        let value = match schema {
+            Some(schema) if schema.logical_type == LogicalType::Uint64 => self.unsigned(value)?,
+            _ => value,
+        };
         let value = match &self.time_format {
             Some(format) => self.formatted_time(format, value, schema, context.arena)?,
             None => value,
@@ -140,6 +145,25 @@ impl ColumnConverter {
         let numbers = schema?.enum_numbers.as_ref()?;
         let wants_number = self.is_number() || self.conversion == Some(ValueConversion::Number);
         numbers.get(value.as_text().filter(|_| wants_number)?).copied()
+    }
+
+    /// Converts a value whose schema declares an unsigned 64-bit integer. Debezium sends one of 2^63 or more as a
+    /// negative number, which `as = "number"` keeps.
+    fn unsigned<'b>(&self, value: Value<'b>) -> ConversionResult<'b> {
+        match value.as_i64() {
+            Some(..0) if self.is_signed_column && self.conversion.is_none() => {
+                let what = "a bigint unsigned of 2^63 or more (use the type decimal(20), or set as = \"number\" for \
+                     the column to store it as a negative number)";
+                Err(ConversionError::new(
+                    Decision::UnsignedNumber.reason(),
+                    Decision::UnsignedNumber.label(what),
+                ))
+            }
+            Some(signed @ ..0) if self.conversion != Some(ValueConversion::Number) => {
+                Ok(Value::Uint(signed.cast_unsigned()))
+            }
+            _ => Ok(value),
+        }
     }
 
     /// Applies `time_format` to a string or a number. A value whose schema declares a time needs no pattern.

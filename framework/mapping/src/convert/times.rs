@@ -5,6 +5,7 @@
 
 use oncesink_engine::Reason;
 
+use super::declared_unit::{is_recent_only_in, undecided_unit};
 use super::options::{EpochUnitOption, ValueConversion};
 use super::{ColumnConverter, ConversionContext, ConversionResult, ValueProducerKind, is_zero_date};
 use crate::decode::arena::RecordArena;
@@ -410,8 +411,11 @@ impl ColumnConverter {
         if let Some(converted) = self.special_count(value, kind, false, context) {
             return converted;
         }
-        if self.times != Some(EpochUnitOption::Adaptive) || !self.has_shorter_unit(raw, unit, context.source)
-        {
+        if self.times != Some(EpochUnitOption::Adaptive) {
+            return self.time(value, kind, arena);
+        }
+        if !self.has_shorter_unit(raw, unit, context.source) {
+            self.refuse_larger_unit(value, unit, arena)?;
             return self.time(value, kind, arena);
         }
 
@@ -422,6 +426,34 @@ impl ColumnConverter {
             self.units_with_sizes(),
         );
         Err(ConversionError::new(Reason::OutOfRange, what))
+    }
+
+    /// Fails if a number is in January 1970, and makes more sense in a larger unit.
+    #[inline]
+    fn refuse_larger_unit<'b>(
+        &self,
+        value: Value<'b>,
+        unit: EpochUnit,
+        arena: &'b RecordArena,
+    ) -> Result<(), ConversionError> {
+        // These tests only save time.
+        let february = if unit == EpochUnit::Milliseconds { 31 * DAY / 1000 } else { 31 * DAY };
+        if !self.is_moment()
+            || unit == EpochUnit::Days
+            || value.as_i64().is_some_and(|count| count >= february)
+        {
+            return Ok(());
+        }
+
+        let mut larger = [EpochUnit::Milliseconds, EpochUnit::Seconds].into_iter();
+        let Some(larger) = larger.find(|larger| is_recent_only_in(arena.json(value), unit, *larger)) else {
+            return Ok(());
+        };
+        let [unit, larger] = [unit, larger].map(|unit| ValueInterpretation::Epoch(unit).name());
+        Err(undecided_unit(&format!(
+            "a time in January 1970 with times = \"adaptive\" (for the column, set as = {larger:?} if that is the \
+             source's unit, or as = {unit:?} if the time is right)"
+        )))
     }
 
     /// Returns whether a number is too large for `unit`, and makes sense in a shorter one.

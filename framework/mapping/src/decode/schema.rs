@@ -15,6 +15,9 @@ use crate::value::EpochUnit;
 /// stack and the time.
 pub(crate) const DEPTH_MAX: usize = 32;
 
+/// The parameter that Debezium adds for the columns in `column.propagate.source.type`.
+pub(super) const SOURCE_TYPE: &str = "__debezium.source.column.type";
+
 /// The type of a value: what it means, and how it is encoded.
 #[derive(Debug)]
 pub(crate) struct Schema {
@@ -197,7 +200,7 @@ impl Schema {
             }
             (_, "array") => Self::array(below(&tree["items"])?),
             (_, "map") => Self::map(below(&tree["keys"])?, below(&tree["values"])?),
-            _ => Self::primitive(base).ok_or("has an unknown type")?,
+            _ => Self::primitive(base).ok_or("has an unknown type")?.with_source_type(&tree["parameters"]),
         };
         Ok(Arc::new(schema.named(name)))
     }
@@ -221,6 +224,20 @@ impl Schema {
             .and_then(structured::type_of)
             .unwrap_or(self.logical_type);
         Self { name: name.map(ToOwned::to_owned), logical_type, ..self }
+    }
+
+    /// Applies the type of the source's column, if Debezium names it among the parameters of a field.
+    pub(super) fn with_source_type(self, parameters: &Value) -> Self {
+        self.with_source_type_named(parameters[SOURCE_TYPE].as_str())
+    }
+
+    /// By default, Debezium sends the bits of MySQL's `bigint unsigned` as a signed number.
+    pub(super) fn with_source_type_named(self, name: Option<&str>) -> Self {
+        let is_unsigned = name.is_some_and(|name| name.to_ascii_uppercase().starts_with("BIGINT UNSIGNED"));
+        match self.logical_type {
+            LogicalType::Int64 if is_unsigned => Self { logical_type: LogicalType::Uint64, ..self },
+            _ => self,
+        }
     }
 
     pub(crate) fn structure(fields: Vec<(String, Arc<Self>)>) -> Self {

@@ -82,6 +82,7 @@ impl<T: Table> Mapping<T> {
         );
         Diagnostic::warning("hidden_snapshots", text)
             .about(place)
-            .with_advice("Add op to add.fields in the source connector's ExtractNewRecordState transform")
+            .with_advice("Add op to add.fields in the source connector's ExtractNewRecordState transform, which also needs \
+                 replace.null.with.default=false")
     }
 }

@@ -18,6 +18,8 @@ pub(crate) struct Surroundings {
     pub(crate) several_partitions: OnceLock<()>,
     /// A foreign key whose action a delete from the table would fire.
     pub(crate) delete_action: OnceLock<String>,
+    /// The statement without which the account may not see such a foreign key.
+    pub(crate) grant_for_foreign_keys: OnceLock<String>,
     /// Whether the latest change event that was examined came from MySQL or MariaDB.
     has_mysql_source: AtomicBool,
 }
@@ -29,7 +31,7 @@ impl Surroundings {
 
     /// Returns whether any fact stands in the way of some inferred delete.
     pub(crate) fn has_obstacle(&self) -> bool {
-        self.other_topic.get().or(self.delete_action.get()).is_some()
+        self.other_topic.get().or(self.delete_action.get()).or(self.grant_for_foreign_keys.get()).is_some()
             || self.several_partitions.get().is_some()
     }
 }

@@ -26,6 +26,8 @@ pub(crate) fn settings(source: Option<SourceDatabase>) -> Vec<String> {
         "value.converter.replace.null.with.default=false, or the JSON converter turns NULL into the column's \
          default. Confluent's converters need ignore.default.for.nullables=true instead. Those of AWS Glue \
          have no such setting, so drop the defaults of nullable columns",
+        "transforms.NAME.replace.null.with.default=false for an ExtractNewRecordState transform, which otherwise \
+         turns NULL into the default itself",
     ];
     if matches!(source, None | Some(SourceDatabase::Postgres)) {
         settings.extend([

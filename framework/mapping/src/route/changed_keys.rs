@@ -73,7 +73,7 @@ impl<'b, T: Table> RoutedValue<'_, 'b, T> {
         let lacks_key = |row: &&str| {
             !row.starts_with('{') || json::all_fields(row, |name, _| !mapping.is_key_field(name))
         };
-        if rows.iter().all(lacks_key) {
+        if rows.iter().all(lacks_key) || self.lacks_source_key(mapping, event) {
             return Vec::new();
         }
 
@@ -88,6 +88,33 @@ impl<'b, T: Table> RoutedValue<'_, 'b, T> {
             return Vec::new();
         }
         rows.into_iter().map(|row| json::fields(row).unwrap_or_default()).collect()
+    }
+
+    /// Returns whether the event names a column of the source's key that is not in the mapping's key. Several
+    /// source rows can then share a row, which stays when one of them moves to another.
+    #[cold]
+    fn lacks_source_key(&self, mapping: &Mapping<T>, event: &Document<'b>) -> bool {
+        let Some(data) = self.rows_of(mapping) else { return false };
+        let row = json::elements(data).ok().and_then(|rows| rows.first().copied()).unwrap_or(data);
+        let fields = json::fields(row).unwrap_or_default();
+
+        // Maxwell's record key has the names in lower case.
+        let lacks = |column: &String| {
+            let field = fields.iter().find(|(name, _)| name.eq_ignore_ascii_case(column));
+            field.is_some_and(|(name, _)| !mapping.is_key_field(name))
+        };
+        self.source_key(event).iter().any(lacks)
+    }
+
+    /// Returns the columns of the source's primary key, as far as the event or Maxwell's record key names them.
+    fn source_key(&self, event: &Document<'b>) -> Vec<String> {
+        let listed = |field| serde_json::from_str::<Vec<String>>(event.field(field).ok()??.raw).ok();
+        let in_record_key = || {
+            let key: serde_json::Map<String, serde_json::Value> =
+                serde_json::from_slice(self.record.key()?).ok()?;
+            Some(key.keys().filter_map(|name| Some(name.strip_prefix("pk.")?.to_owned())).collect())
+        };
+        listed("pkNames").or_else(|| listed("primary_key_columns")).or_else(in_record_key).unwrap_or_default()
     }
 }
 
@@ -143,6 +170,14 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
                  old key then keep it"
             );
             self.doubt(Decision::ChangedKeyCascade, &why);
+        }
+        if let Some(grant) = mapping.surroundings.grant_for_foreign_keys.get() {
+            let why = format!(
+                "this event changes a key, so its old row must be deleted, which could fire a foreign key that the \
+                 account cannot see. Run: {grant} Or set replica = true in the sink's target, which turns off \
+                 foreign keys"
+            );
+            self.doubt(Decision::HiddenCascade, &why);
         }
 
         let has_several_partitions =

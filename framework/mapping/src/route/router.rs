@@ -410,7 +410,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     fn is_lone_tombstone(&mut self, record: &Record<'b>, key: &Result<RecordKey<'b>, RecordError>) -> bool {
         let is_null_key =
             matches!(key, Ok(RecordKey::None | RecordKey::Scalar(JsonNode { raw: "null", .. })));
-        if self.topic.lone_tombstone_takers.is_empty() || is_null_key || !record.follows_gap() {
+        if self.topic.lone_tombstone_takers.is_empty() || is_null_key || !record.may_follow_compaction() {
             return false;
         }
         let Some(previous) = record.same_key_before_gap() else { return true };

@@ -215,8 +215,8 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
                     format!(
                         "a flattened event without __deleted: its source signals deletes with tombstones, \
                          which have no value for when, newer and key_from to read. Set \
-                         delete.tombstone.handling.mode=rewrite in the source connector. If deletes do not \
-                         matter, set {}",
+                         delete.tombstone.handling.mode=rewrite and replace.null.with.default=false in its \
+                         ExtractNewRecordState transform. If deletes do not matter, set {}",
                         mapping.delete_none_with_cost()
                     ),
                 ));

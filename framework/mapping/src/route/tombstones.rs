@@ -1,9 +1,9 @@
 //! Decides what a tombstone does to the table of a mapping.
 //!
 //! Debezium sends a delete event and then a tombstone. A mapping that needs the event's value
-//! [ignores](Mapping::ignores_tombstones) the tombstone, unless it is *lone*: the offset before it is
-//! missing, and the previous record is not known to be the delete event of its key. Compaction may then have
-//! removed that event.
+//! [ignores](Mapping::ignores_tombstones) the tombstone, unless it is *lone*: the topic may be compacted, the
+//! offset before it is missing, and the previous record is not known to be the delete event of its key.
+//! Compaction may then have removed that event.
 //!
 //! A lone tombstone deletes the row of its record key. If that row may belong to another source table, the
 //! tombstone is bad instead, but only if the row exists.

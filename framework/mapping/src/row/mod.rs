@@ -77,6 +77,8 @@ pub(crate) struct RowBuilder<'b> {
     pub(crate) arena: &'b RecordArena,
     /// Whether unmapped fields are accepted, whatever the option `unknown_fields` says. The caller sets this.
     pub(crate) accepts_unknown_fields: bool,
+    /// Whether the records were written earlier, when the table may have had fewer columns. The caller sets this.
+    pub(crate) is_for_written_records: bool,
     /// Reads the rows that are nested in a value.
     nested_rows: ObjectReader<'b>,
     /// The column types in the last event from Canal, and the columns whose labels they contradict.
@@ -146,6 +148,7 @@ impl<'b> RowBuilder<'b> {
         Self {
             arena,
             accepts_unknown_fields: false,
+            is_for_written_records: false,
             nested_rows: ObjectReader::new(),
             moved_labels: ("", Vec::new()),
             cached_lookups: Vec::new(),
@@ -224,7 +227,7 @@ impl<'b> RowBuilder<'b> {
             self.note_filled_search_columns(step);
             self.complete_written_row(step).map_err(reject)?;
         }
-        if step.kind == StepKind::NewKey {
+        if step.kind == StepKind::NewKey && !self.is_for_written_records {
             self.note_incomplete_row(step);
         }
         if mapping.section.removes_null_characters {

@@ -45,6 +45,11 @@ impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
         mappings.into_iter().map(super::guards::reload_need).max().unwrap_or(ReloadNeed::Nothing)
     }
 
+    fn deletes(&self, topic: &str) -> bool {
+        let routes = self.mappings.topic(topic);
+        routes.is_ok_and(|routes| routes.mappings().any(|mapping| mapping.section.has_deleting_records()))
+    }
+
     fn table_keys(&self, topic: &str) -> Vec<TableKeys> {
         self.table_keys(topic)
     }

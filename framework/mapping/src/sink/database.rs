@@ -96,6 +96,16 @@ pub trait Database: Send + Sync + 'static {
         Ok(None)
     }
 
+    /// Returns the statement that lets the account see all foreign keys to this table, if some may be hidden.
+    /// Call it before [`Self::delete_action`].
+    #[doc(hidden)]
+    async fn grant_for_foreign_keys(
+        _tx: &mut Self::Tx,
+        _table: &Self::Table,
+    ) -> Result<Option<String>, SinkError> {
+        Ok(None)
+    }
+
     /// Returns whether two descriptions refer to the same table.
     fn is_same(one: &Self::Table, other: &Self::Table) -> bool;
 

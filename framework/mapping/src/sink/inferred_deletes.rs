@@ -42,16 +42,24 @@ impl<D: Database, C> TableSink<D, C> {
         Ok(has_obstacle)
     }
 
-    /// Notes a foreign key whose action would fire if the mapping deleted the old row of a changed key.
+    /// Notes a foreign key whose action would fire if the mapping deleted the old row of a changed key, and
+    /// whether there may be others that the account cannot see.
     pub(super) async fn read_delete_action(
         tx: &mut D::Tx,
         mapping: &Mapping<D::Table>,
     ) -> Result<(), SinkError> {
         let deletes_old_rows = mapping.follows_changed_keys() && mapping.section.soft.is_none();
-        if deletes_old_rows
-            && mapping.absent.is_none()
-            && let Some(foreign_key) = D::delete_action(tx, mapping.real_table()).await?
+        if !deletes_old_rows || mapping.absent.is_some() {
+            return Ok(());
+        }
+
+        // An account that only compares rows says nothing about the one that has written them.
+        if !mapping.section.is_read_only()
+            && let Some(grant) = D::grant_for_foreign_keys(tx, mapping.real_table()).await?
         {
+            mapping.surroundings.grant_for_foreign_keys.get_or_init(|| grant);
+        }
+        if let Some(foreign_key) = D::delete_action(tx, mapping.real_table()).await? {
             mapping.surroundings.delete_action.get_or_init(|| foreign_key);
         }
         Ok(())

@@ -213,6 +213,7 @@ impl<T: Table> TopicMappings<T> {
                 }
 
                 let row = builders[step.section].get_or_insert_with(|| RowBuilder::new(step.mapping, &arena));
+                row.is_for_written_records = true;
                 let is_first = step.element.is_none_or(|nth| nth == 0);
                 if is_first {
                     row.cells.fill(None);

@@ -80,7 +80,8 @@ impl<D: TestDatabase> Session<D> {
                 let (group, offset) = split_word(argument);
                 self.kafka.commit_offsets(group, &name, &[(0, offset.parse().expect(offset))]).await;
             }
-            "gap" => drop(self.kafka.produce_aborted(&name, [Record::to(0).value("{}")]).await),
+            "gap" => drop(self.kafka.produce_aborted(&name, [Record::to(0).key("0").value("{}")]).await),
+            "compact" => self.kafka.replace_topic_config(&name, &[("cleanup.policy", "compact")]).await,
             "topic" => self.kafka.create_topic(argument, 1, &[]).await,
             "recreate" => {
                 self.kafka.delete_topic(&name).await;
@@ -94,6 +95,7 @@ impl<D: TestDatabase> Session<D> {
             }
             "configure" => self.write_config(),
             "sql" => self.database.execute(argument).await,
+            "root" => self.database.execute_as_root(argument).await,
             "file" => {
                 let (file, content) = split_word(argument);
                 self.folder.write(file, content);

@@ -5,6 +5,7 @@ use super::case::{BadAt, Case, Database, Rec, kv, v};
 cases!(
     canal_moves_the_rows_of_one_event_in_their_order,
     maxwell_changes_a_part_of_the_key,
+    only_the_key_of_the_source_is_followed only sqlite "the rule does not depend on the database",
     key_from_the_record_key only sqlite "the rule does not depend on the database",
     incomplete_row_is_bad only sqlite "the rule does not depend on the database",
     foreign_key_makes_the_event_bad,
@@ -66,6 +67,32 @@ fn maxwell_changes_a_part_of_the_key() -> Case {
     )
     .rows("SELECT id, yard, n FROM t", ["1|2|3"])
     .rows("SELECT count(*) FROM history, total", ["4"])
+}
+
+/// An order moves from one customer to another, who may both have further orders.
+fn only_the_key_of_the_source_is_followed() -> Case {
+    let moves = |from: u8, more: &str| {
+        event(&format!(r#"{{"Id":{from},"customer":9}}"#), &format!(r#"{{"customer":{from}}}{more}"#))
+    };
+    Case::variants(
+        r#"CREATE TABLE {t} ("Id" integer, customer integer); INSERT INTO {t} VALUES (1, 1), (2, 2), (3, 3), (4, 4)"#,
+        &[
+            ("customers", &format!("{{ {COPY}, key = ['customer'] }}")),
+            ("orders", &format!("{{ {COPY}, key = ['Id', 'customer'] }}")),
+        ],
+        &[
+            v(&moves(1, r#","primary_key_columns":["Id"]"#)),
+            v(&moves(2, r#","isDdl":false,"pkNames":["Id"]"#)),
+            kv(r#"{"database":"shop","table":"a","pk.id":3}"#, &moves(3, "")),
+            v(&moves(4, "")),
+        ],
+    )
+    .then_on(
+        Database::Sqlite,
+        r#"CREATE UNIQUE INDEX a ON customers (customer); CREATE UNIQUE INDEX b ON orders ("Id", customer)"#,
+    )
+    .rows("SELECT customer FROM customers ORDER BY 1", ["1", "2", "3", "9"])
+    .rows("SELECT customer FROM orders", ["9", "9", "9", "9"])
 }
 
 /// In the second event, the field `id` is not the one that the record key has.

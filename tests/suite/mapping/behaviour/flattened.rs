@@ -1,6 +1,6 @@
 //! Change events that the source connector has flattened.
 
-use super::case::{Case, Rec, kv, tombstone};
+use super::case::{Case, Database, Rec, kv, tombstone};
 
 cases!(
     a_column_for_the_deleted_field_keeps_the_marked_row,
@@ -11,6 +11,7 @@ cases!(
     the_placeholder_overwrites_no_document,
     the_placeholder_reaches_only_sql_that_inserts_or_names_it,
     the_placeholder_replaces_no_rows,
+    a_bigint_unsigned_that_the_schema_names_keeps_its_value,
 );
 
 fn a_column_for_the_deleted_field_keeps_the_marked_row() -> Case {
@@ -184,4 +185,22 @@ fn the_placeholder_replaces_no_rows() -> Case {
     .records([order("a", "long"), order("b", placeholder), order(placeholder, "c")])
     .rows("SELECT * FROM t", ["1|a|long"])
     .bad([("t", 0, 1, "ambiguous", None), ("t", 0, 2, "ambiguous", None)])
+}
+
+fn a_bigint_unsigned_that_the_schema_names_keeps_its_value() -> Case {
+    let event = |id: &str, n: i64| {
+        let field = r#"{"field":"n","type":"int64","parameters":{"__debezium.source.column.type":"BIGINT UNSIGNED"}}"#;
+        kv(id, &format!(r#"{{"schema":{{"type":"struct","fields":[{field}]}},"payload":{{"n":{n}}}}}"#))
+    };
+    let events =
+        |topic| [event("1", 7), event("2", -2), event("3", i64::MIN)].map(|event| event.at(topic, 0));
+
+    Case::new("CREATE TABLE narrow (id integer PRIMARY KEY, n bigint)", r#""format":"debezium""#)
+        .then_on(Database::Postgres, "CREATE TABLE t (id integer PRIMARY KEY, n numeric(20))")
+        .then_on(Database::Mysql, "CREATE TABLE t (id integer PRIMARY KEY, n bigint unsigned)")
+        .then_on(Database::Sqlite, "CREATE TABLE t (id integer PRIMARY KEY, n text)")
+        .records(events("narrow").into_iter().chain(events("t")))
+        .rows("SELECT n FROM t ORDER BY id", ["7", "18446744073709551614", "9223372036854775808"])
+        .rows("SELECT n FROM narrow", ["7"])
+        .bad([("narrow", 0, 1, "ambiguous", Some("n")), ("narrow", 0, 2, "ambiguous", Some("n"))])
 }

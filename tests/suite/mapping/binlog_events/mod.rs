@@ -1,5 +1,6 @@
 //! The manual's mappings for Maxwell and Canal give equal copies, or `check` says why they do not.
 
+mod changed_keys;
 mod java_floats;
 mod options;
 mod types;

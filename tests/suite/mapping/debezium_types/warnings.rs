@@ -20,12 +20,13 @@ async fn check_and_run_name_the_line_for_a_misread_column() {
     let mut pipeline = TestPipeline::<Sqlite>::create("misread", 1).await;
     let columns = "id INTEGER PRIMARY KEY, hash BLOB, photo BLOB, at TIMESTAMP, born TIMESTAMP";
     pipeline.schema.execute(&format!("CREATE TABLE t ({columns})")).await;
-    // The columns photo and born are read correctly, although one value of each suggests otherwise.
+    // The columns photo and born are read correctly, although one value of each suggests otherwise. A time in
+    // 1970 is only warned about if it is a whole minute.
     let rows =
-        [("AAAA", 1_796_026_500_000_i64), ("3q2+7w==", 631_152_000_000_000), ("AAAA", -631_152_000_000_000)];
+        [("AAAA", 1_796_040_000_000_i64), ("3q2+7w==", 631_152_000_000_000), ("AAAA", -631_152_000_000_000)];
     let events = rows.iter().enumerate().map(|(id, (photo, born))| {
         let row =
-            format!(r#""id":{id},"hash":"deadbeef","photo":"{photo}","at":1796026500000,"born":{born}"#);
+            format!(r#""id":{id},"hash":"deadbeef","photo":"{photo}","at":1796040000000,"born":{born}"#);
         Record::to(0).key(format!(r#"{{"id":{id}}}"#)).value(format!(r#"{{"op":"c","after":{{{row}}}}}"#))
     });
     pipeline.kafka.produce(&pipeline.topic, events.collect::<Vec<_>>()).await;

@@ -228,9 +228,15 @@ impl Kafka {
 
     /// Resets every setting of a topic to the broker's default.
     pub async fn clear_topic_config(&self, name: &str) {
+        self.replace_topic_config(name, &[]).await;
+    }
+
+    /// Gives a topic these settings, and resets all others.
+    pub async fn replace_topic_config(&self, name: &str, settings: &[(&str, &str)]) {
         let empty = AlterConfig::new(ResourceSpecifier::Topic(name));
+        let config = settings.iter().fold(empty, |config, (key, value)| config.set(key, value));
         let results =
-            self.admin().alter_configs([&empty], &options()).await.expect("asking to alter a topic");
+            self.admin().alter_configs([&config], &options()).await.expect("asking to alter a topic");
         assert!(results.iter().all(Result::is_ok), "altering {name}: {results:?}");
     }
 

@@ -54,6 +54,7 @@ pub use mock::MockCluster;
 pub(crate) mod monitor;
 #[cfg(feature = "testing")]
 pub(crate) mod offline;
+pub(crate) use self::monitor::TopicCleanup;
 pub(crate) use monitor::{GroupClient, LogReader};
 pub(crate) use monitor::{GroupMember, NextRecord, TransactionContents};
 pub(crate) use monitor::{MemberAssignment, OversizedResponse, PartitionBounds, TopicWritability};

@@ -25,6 +25,7 @@ mod shared_request;
 mod topics;
 mod writing;
 
+pub(crate) use self::writing::TopicCleanup;
 pub use api_versions::TransactionContents;
 pub use group::MemberAssignment;
 pub(crate) use group_client::GroupClient;

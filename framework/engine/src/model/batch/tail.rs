@@ -4,8 +4,10 @@
 //! the marker of a transaction, and only the record before the gap can tell the two apart. A reader therefore
 //! keeps a [`PartitionTail`], which passes that record from one slice to the next.
 
+use std::sync::atomic::Ordering;
+
 use super::{RecordEntry, Slice, SliceBuilder};
-use crate::model::position::after;
+use crate::model::position::{Interval, after};
 use crate::model::record::{Record, TopicPartition};
 
 /// A larger record is not remembered, because a reader keeps one for each partition beside its batches.
@@ -17,6 +19,8 @@ pub(super) struct SliceLead {
     /// The offset after the previous record. Without one, it is the offset at which reading began.
     pub(super) expected_offset: i64,
     pub(super) is_from_beginning: bool,
+    /// The timestamp of the previous record, if that was read and has one.
+    previous_timestamp: Option<i64>,
     /// The previous record, if it has the same key as the first one and a gap lies between them. Its bytes
     /// are in the slice's arena.
     pub(super) previous: Option<RecordEntry>,
@@ -24,7 +28,7 @@ pub(super) struct SliceLead {
 
 impl SliceLead {
     pub(super) fn at(start: i64, is_from_beginning: bool) -> Self {
-        Self { expected_offset: start, is_from_beginning, previous: None }
+        Self { expected_offset: start, is_from_beginning, previous_timestamp: None, previous: None }
     }
 }
 
@@ -55,6 +59,7 @@ impl PartitionTail {
 
     fn remember(&mut self, record: &Record<'_>) {
         self.lead.expected_offset = after(record.offset());
+        self.lead.previous_timestamp = record.timestamp();
 
         let Slice { entries, headers, arena, .. } = &mut self.last.slice;
         entries.clear();
@@ -74,6 +79,7 @@ impl SliceBuilder {
     #[doc(hidden)]
     pub fn build_instead_of(mut self, original: &Slice) -> Slice {
         self.set_lead(original.lead, original.lead.previous.map(|entry| original.view(&entry)));
+        *self.slice.is_uncompacted.get_mut() = original.is_uncompacted.load(Ordering::Relaxed);
         self.build()
     }
 
@@ -96,7 +102,50 @@ impl SliceBuilder {
     }
 }
 
+/// Consecutive offsets without a record.
+pub(crate) struct OffsetGap {
+    pub(crate) offsets: Interval,
+    /// The timestamp of the last record before them, if it is known.
+    pub(crate) previous_timestamp: Option<i64>,
+}
+
 impl Slice {
+    /// Returns whether an offset in the slice, or the one before it, has no record.
+    pub(crate) fn has_gap(&self) -> bool {
+        let Interval { from, to } = self.interval;
+        self.lead.expected_offset < from || (self.entries.len() as i64) < to - from
+    }
+
+    /// Returns the gaps within some of the slice's offsets, including one at their end.
+    pub(crate) fn gaps(&self, within: Interval) -> impl Iterator<Item = OffsetGap> {
+        let index = |offset| self.entries.partition_point(|entry| entry.offset < offset);
+        let (first, last) = (index(within.from), index(within.to));
+
+        (first..=last).filter_map(move |next| {
+            let previous = self.entries[..next].last();
+            let from = previous.map_or(within.from, |entry| after(entry.offset).max(within.from));
+            let to = if next < last { self.entries[next].offset } else { within.to };
+
+            (from < to).then(|| OffsetGap {
+                offsets: Interval { from, to },
+                previous_timestamp: previous
+                    .map_or(self.lead.previous_timestamp, |entry| self.view(entry).timestamp()),
+            })
+        })
+    }
+
+    /// Returns whether a tombstone follows a gap that compaction may have left.
+    pub(crate) fn has_tombstone_after_gap(&self) -> bool {
+        let mut records = self.entries.iter().map(|entry| self.view(entry));
+        self.has_gap() && records.any(|record| record.value().is_none() && record.may_follow_compaction())
+    }
+
+    /// Notes that the topic is not compacted, so that only transactions can have left the gaps.
+    #[doc(hidden)]
+    pub fn rule_out_compaction(&self) {
+        self.is_uncompacted.store(true, Ordering::Relaxed);
+    }
+
     /// Returns the offsets of all records whose bytes are in the arena, in ascending order.
     pub(crate) fn held_offsets(&self) -> impl Iterator<Item = i64> {
         self.lead.previous.iter().chain(&self.entries).map(|entry| entry.offset)
@@ -114,6 +163,11 @@ impl<'a> Record<'a> {
     pub fn follows_gap(&self) -> bool {
         let previous = self.slice.entry_before(self.offset);
         previous.map_or(self.slice.lead.expected_offset, |entry| after(entry.offset)) < self.offset
+    }
+
+    /// Returns whether this record [follows a gap](Self::follows_gap) in a topic that may be compacted.
+    pub fn may_follow_compaction(&self) -> bool {
+        !self.slice.is_uncompacted.load(Ordering::Relaxed) && self.follows_gap()
     }
 
     /// Returns the last record before the [gap](Self::follows_gap), if it is known and has the same key. It
@@ -166,6 +220,28 @@ mod tests {
 
         assert_eq!(gaps(5, &[&records]), expected);
         assert_eq!(gaps(5, &[&records[..1], &[], &records[1..2], &records[2..3], &records[3..]]), expected);
+    }
+
+    #[test]
+    fn each_gap_has_the_time_of_the_record_before_it() {
+        let place = TopicPartition::new("t", 0);
+        let mut tail = PartitionTail::new(place.clone(), 0, false);
+        let mut gaps = |offsets: &[i64], from, to| {
+            let mut builder = SliceBuilder::new(place.clone(), from);
+            for offset in offsets {
+                builder.push(*offset, Some(100 + offset), None, None, None, [(&b"h"[..], None)]);
+            }
+            builder.pass_to(to);
+
+            let slice = tail.finish(builder);
+            let found = slice.gaps(Interval { from, to });
+            Vec::from_iter(found.map(|gap| (gap.offsets.from..gap.offsets.to, gap.previous_timestamp)))
+        };
+
+        assert_eq!(gaps(&[1, 2, 5], 0, 6), [(0..1, None), (3..5, Some(102))]);
+        assert_eq!(gaps(&[6], 6, 7), []);
+        assert_eq!(gaps(&[8], 7, 11), [(7..8, Some(106)), (9..11, Some(108))]);
+        assert_eq!(gaps(&[], 11, 12), [(11..12, Some(108))]);
     }
 
     #[test]

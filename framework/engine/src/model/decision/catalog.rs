@@ -162,6 +162,37 @@ decisions! {
         manual: ROUNDING_NUMBERS,
     }
 
+    UnsignedNumber {
+        name: "unsigned_number",
+        scope: Record,
+        situation: "The schema names MySQL's `bigint unsigned`, and a signed integer column cannot hold a \
+            value of 2^63 or more.",
+        options: ["as"],
+        answers: [
+            "Give the column a type for 20 digits."
+                => "The number is stored exactly. Rows that were written with a negative number keep it.",
+            "Set the column's `as = \"number\"`."
+                => "The column gets the negative number that Debezium sends.",
+        ],
+        manual: OTHER_VALUES,
+    }
+
+    EarlyTime {
+        name: "early_time",
+        scope: Record,
+        situation: "A number gives a time in January 1970 that is not a whole minute, and a larger unit gives \
+            a year from 1980 to 2060. Either `times = \"adaptive\"` has chosen the unit, or `as` has and the \
+            schema declares the larger one.",
+        options: ["as"],
+        answers: [
+            "Set the column's `as` to the larger unit, or to `\"time\"` if the schema declares it."
+                => "The column gets the later time.",
+            "If no schema declares a unit, set `as` to the smaller one."
+                => "The column gets the time in 1970.",
+        ],
+        manual: EVENTS_WITHOUT_A_SCHEMA,
+    }
+
     GuessedType {
         name: "guessed_type",
         scope: Record,
@@ -773,6 +804,23 @@ decisions! {
                 => "The row gets its new key, and the rows that refer to it keep the old one.",
             "Set the target's `replica = true`."
                 => "The effect is the same, but the sink fires no foreign key and no ordinary trigger.",
+        ],
+        manual: CHANGED_KEYS,
+    }
+
+    HiddenCascade {
+        name: "hidden_cascade",
+        scope: Record,
+        situation: "An event changes a key on MySQL or MariaDB, and the account may not write the whole \
+            database. It then cannot see every foreign key that deleting the old row would fire. Soft \
+            deletes are exempt.",
+        options: ["replica"],
+        answers: [
+            "Grant a write privilege on the whole database."
+                => "The row gets its new key, unless such a foreign key shows. One in another database stays \
+                    hidden.",
+            "Set the target's `replica = true`."
+                => "The row gets its new key. The sink fires no foreign key.",
         ],
         manual: CHANGED_KEYS,
     }

@@ -69,6 +69,12 @@ pub trait SinkFacts: Send + Sync {
         ReloadNeed::Unknown
     }
 
+    /// Returns whether some records of the topic delete rows, so that it matters what compaction has removed.
+    fn deletes(&self, topic: &str) -> bool {
+        let _ = topic;
+        false
+    }
+
     /// Returns the keys by which a topic's records find their rows. A table that is written without a key is
     /// left out, and one that has not been created yet has no keys.
     fn table_keys(&self, topic: &str) -> Vec<TableKeys> {

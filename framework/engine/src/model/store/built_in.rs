@@ -47,6 +47,20 @@ pub trait BuiltInStore: Send + Sync {
 
     /// Does the work of [`note_epoch`](Store::note_epoch) for many rows at once.
     async fn note_epochs(&self, epochs: &[(Row, i32)]) -> Result<(), Failure>;
+
+    /// Returns the time until which the topic of a partition is complete, and the timestamp of the last record
+    /// that was written from the partition. Returns `None` if the store has no such time.
+    async fn completeness(&self, place: &TopicPartition) -> Result<Option<(i64, Option<i64>)>, Failure> {
+        let _ = place;
+        Ok(None)
+    }
+
+    /// Records that a gap in a partition was accepted, and clears the time until which its topic is complete.
+    /// No gap stops the topic until it has caught up.
+    async fn accept_gap(&self, place: &TopicPartition, reason: &str) -> Result<(), Failure> {
+        let _ = (place, reason);
+        Ok(())
+    }
 }
 
 /// A custom store is not told the settings.

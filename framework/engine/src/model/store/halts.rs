@@ -13,6 +13,8 @@ pub const TOO_MANY_BAD_RECORDS: &str = "bad_records_max is reached";
 pub(crate) const PARTIAL_COMMIT: &str = "Kafka committed only part of a transaction";
 /// The prefix of the reason for a pause after custom code has ended its transaction.
 pub const STRAY_COMMIT: &str = "custom code may have committed rows";
+/// The prefix of the reason for a stop at a gap from which Kafka may have purged a tombstone.
+pub(crate) const PURGED_GAP: &str = "a tombstone may have been purged";
 /// The prefix of the reason for a claim that was refused. The part of the identity that differs follows it.
 pub(crate) const REFUSED: &str = "refused: ";
 /// The prefix of the reason for a stop that only a reset can end.
@@ -30,6 +32,8 @@ pub const IF_RENAMED: &str = "If the sink or its table was renamed, or a table w
 /// The purpose and the cost of `reset --to earliest` for an expired offset, which cannot repeat a record.
 /// It is not stored.
 pub const SKIP_EXPIRED: &str = "To continue at the oldest record, which gives up the deleted ones";
+/// The purpose and the cost of `resume --accept-damage` for gaps. It is not stored.
+pub const ACCEPT_GAPS: &str = "To accept all such gaps, which can leave deleted rows in the target";
 /// The purpose and the cost of `reset --to stored` for the records that another program has read.
 pub const WRITE_OVERTAKEN: &str =
     "To write those records in all partitions of the topic, which repeats any that the target has";
@@ -121,6 +125,8 @@ pub enum HaltKind {
     PartialCommit,
     /// Custom code may have committed rows without their offsets. Only a reset ends this stop.
     StrayCommit,
+    /// A gap in a compacted topic may hide a delete.
+    PurgedGap,
     /// It cannot continue at its stored offset.
     NeedsReset(NeededReset),
     /// It stopped for another reason, and `resume` tries again. Earlier versions stored no kind, so their
@@ -142,6 +148,7 @@ impl HaltKind {
             StoredState::Paused if reason.starts_with(STRAY_COMMIT) => Self::StrayCommit,
             StoredState::Paused => Self::Paused,
             StoredState::Stopped => Self::BadRecord,
+            StoredState::Stuck if reason.starts_with(PURGED_GAP) => Self::PurgedGap,
             StoredState::Stuck => NeededReset::parse(reason).map_or(Self::Other, Self::NeedsReset),
             // The row of a refused claim cannot be written, so the refusal is usually stored as an event.
             StoredState::Blocked if !reason.starts_with(REFUSED) => return None,

@@ -349,7 +349,7 @@ pub trait Store: Send + Sync + 'static {
     /// belong to the same topic and cluster ([`Mark::is_of`]), and have reached those end offsets
     /// ([`Mark::is_reached`]). A reset clears the time.
     ///
-    /// The sink never bases a decision on this value. With the default implementation, no time is published.
+    /// With the default implementation, no time is published.
     async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
         let _ = marks;
         Ok(())

@@ -9,6 +9,7 @@ use crate::config::SinkConfig;
 use crate::model::custom_sink::stray_commit;
 use crate::model::decision::Decision;
 use crate::model::record::TopicPartition;
+use crate::model::store::halts::{ACCEPT_GAPS, PURGED_GAP};
 use crate::model::tables::target_tables;
 use crate::runtime::supervisor::catch_up::CatchUpTracker;
 use crate::runtime::supervisor::live::LiveSink;
@@ -333,6 +334,17 @@ impl StatusLogger {
                     partition,
                     offset = stored,
                     "{place}{at} stopped: {}. {flow}. To continue, run: {to_resume}{or_dead_letter}",
+                    halt.reason
+                );
+            }
+            HaltCategory::Stopped if halt.reason.starts_with(PURGED_GAP) => {
+                let accept =
+                    command_hints::command(format_args!("resume {name} --accept-damage --reason \"...\""));
+                tracing::error!(
+                    topic,
+                    partition,
+                    offset = stored,
+                    "{place}{at} stopped: {}. {flow}.\n  {ACCEPT_GAPS}, run: {accept}",
                     halt.reason
                 );
             }

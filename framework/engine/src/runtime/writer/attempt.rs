@@ -22,6 +22,7 @@ use crate::model::settings::OnBadRecord;
 use crate::model::store::{Step, Store};
 use crate::runtime::erased::{ErasedConfig, ErasedHandle, ErasedStore, OpenSink};
 use crate::runtime::supervisor::SwapGuard;
+use crate::runtime::writer::gaps::GapGuard;
 use crate::runtime::writer::gate::CommitGate;
 use crate::runtime::writer::inbox::DedupeState;
 use crate::runtime::writer::opening::open_erased;
@@ -138,6 +139,8 @@ pub struct WriteAttempt {
     pub inbox: Option<Arc<DedupeState>>,
     /// The check for swapped tables, if the attempt belongs to a running sink.
     pub swaps: Option<Arc<SwapGuard>>,
+    /// The check for gaps that may hide a delete, if the attempt belongs to a running sink.
+    pub gaps: Option<Arc<GapGuard>>,
     /// Whether the sink must be opened again, even if the connection is reused.
     pub must_reopen_sink: bool,
     /// The client-side timeout for each call. It is longer than the server's statement timeout.
@@ -187,6 +190,7 @@ impl WriteAttempt {
             result = self.ensure_connected(connection) => result.map_err(TransactionOutcome::RolledBack),
             () = self.gate.withdrawn() => Err(TransactionOutcome::Withdrawn),
         }?;
+        self.examine_gaps(&connection.sink).await?;
         self.create_or_alter_tables(connection).await
     }
 

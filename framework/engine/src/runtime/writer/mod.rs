@@ -9,6 +9,7 @@ mod bad_record_log;
 mod batch_builder;
 mod buffered;
 mod examination;
+pub(crate) mod gaps;
 mod gate;
 mod inbox;
 mod new_fields;

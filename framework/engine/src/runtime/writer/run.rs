@@ -61,6 +61,7 @@ use crate::runtime::writer::bad_record_log::BadRecordLog;
 use crate::runtime::writer::batch_builder::BatchBuilder;
 use crate::runtime::writer::buffered::BufferedCounts;
 use crate::runtime::writer::examination::ExaminationResult;
+use crate::runtime::writer::gaps::GapGuard;
 use crate::runtime::writer::gate::CommitGate;
 use crate::runtime::writer::inbox::DedupeState;
 use crate::runtime::writer::new_fields::NewFieldQueue;
@@ -110,6 +111,7 @@ pub(crate) struct WriterSettings {
     /// The deduplication state, if the sink has `dedupe`.
     pub(crate) inbox: Option<Arc<DedupeState>>,
     pub(crate) swaps: Arc<SwapGuard>,
+    pub(crate) gaps: Arc<GapGuard>,
     pub(crate) schemas: Schemas,
     /// Asks a leader for its epoch.
     pub(crate) monitor: Monitor,

@@ -48,6 +48,8 @@ pub enum TransactionOutcome {
     DuplicateId,
     /// It was rolled back or never began, because the sink needs schemas that have not been fetched yet.
     SchemasMissing,
+    /// It never began, because Kafka may have purged a tombstone from a gap in this partition. Holds the reason.
+    PurgedGap(TopicPartition, String),
     /// It was rolled back because these records are bad.
     Bad(Vec<BadRecord>),
     /// It was rolled back because these bad records are too large to store as dead letters.

@@ -107,7 +107,7 @@ fn plain(scalar: &AvroScalar, tree: &Value) -> Schema {
         AvroScalar::String | AvroScalar::Enum(_) => (Encoding::Plain, LogicalType::Text),
         Bytes | Fixed(_) => (Encoding::Bytes, LogicalType::Bytes),
     };
-    Schema::new(encoding, logical_type)
+    Schema::new(encoding, logical_type).with_source_type(&tree["connect.parameters"])
 }
 
 /// Converts the default of a field to its JSON form. Avro writes bytes as the characters U+0000 to U+00FF.

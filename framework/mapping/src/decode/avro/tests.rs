@@ -64,6 +64,12 @@ fn logical_types_of_avro_and_connect_are_recognized() {
     ));
     for (of, digits, text, kind) in [
         (json!("long"), "ffffffffffffffffff01", "-9223372036854775808", LogicalType::Int64),
+        (
+            json!({ "type": "long", "connect.parameters": { "__debezium.source.column.type": "BIGINT UNSIGNED" } }),
+            "04",
+            "2",
+            LogicalType::Uint64,
+        ),
         (json!({"type": "int", "connect.type": "int8"}), "03", "-2", LogicalType::Int16),
         (json!("float"), "cdcccc3d", "0.1", LogicalType::Float32),
         (json!("string"), "042200", r#""\"\u0000""#, LogicalType::Text),

@@ -139,11 +139,11 @@ impl<'f> TypeResolver<'f> {
 
     fn own(&mut self, tree: &'f SchemaTree<'f>) -> Result<PartType, String> {
         let parameters = tree.get("connect.parameters").and_then(|tree| serde_json::from_str(tree.raw).ok());
-        let logical =
-            Schema::from_logical_name(&name_of(tree).unwrap_or_default(), &parameters.unwrap_or_default())?;
+        let parameters = parameters.unwrap_or_default();
+        let logical = Schema::from_logical_name(&name_of(tree).unwrap_or_default(), &parameters)?;
         let hint = tree.text("connect.type").unwrap_or_default();
         if let Some(schema) = logical.or_else(|| Schema::primitive(&hint)) {
-            return Ok(titled(schema, tree));
+            return Ok(titled(schema.with_source_type(&parameters), tree));
         }
 
         let mut words = words(tree);

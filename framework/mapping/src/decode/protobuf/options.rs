@@ -78,8 +78,8 @@ fn name_of(option: &UninterpretedOption) -> String {
     option.name.iter().map(|part| part.name_part.trim_start_matches('.')).collect::<Vec<_>>().join(".")
 }
 
-/// Returns the type hints in an option. They only narrow the type of a new column, and never change how a
-/// value is read.
+/// Returns the type hints in an option. They choose the type of a new column, and can declare a number as
+/// unsigned.
 fn hints(option: &UninterpretedOption) -> Option<ConnectHints> {
     static META: LazyLock<Option<MessageDescriptor>> = LazyLock::new(|| {
         let mut pool = DescriptorPool::new();

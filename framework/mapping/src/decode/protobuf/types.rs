@@ -12,7 +12,7 @@ use super::known::{self, WellKnownType};
 use super::message::{FieldPresence, FieldType, JsonForm, MessageField, MessageType};
 use super::source::ProtoSource;
 use super::wire::{DELIMITED, EnumNames, GROUP, ScalarType};
-use crate::decode::schema::{AbsentField, DEPTH_MAX, Encoding, LogicalType, Schema};
+use crate::decode::schema::{AbsentField, DEPTH_MAX, Encoding, LogicalType, SOURCE_TYPE, Schema};
 use crate::value::EpochUnit;
 
 /// Builds all message types of a source, in the order of their indices.
@@ -123,13 +123,17 @@ impl MessageTypeBuilder<'_> {
         }
     }
 
-    /// Returns the narrower type that Kafka Connect has noted in the options of a field.
+    /// Returns the more exact type that Kafka Connect has noted in the options of a field.
     fn hinted(&self, field: &FieldDescriptor, schema: &Schema) -> Option<Schema> {
         let hints = self.source.notes.hints.get(field.full_name())?;
         if let Encoding::Decimal(_) = schema.encoding {
             let precision =
                 hints.get("precision").and_then(|digits| digits.parse().ok()).filter(|digits| *digits > 0);
             return Some(Schema::decimal(precision, hints.get("scale")?.parse().ok()?));
+        }
+        if schema.logical_type == LogicalType::Int64 {
+            let source_type = hints.get(SOURCE_TYPE)?;
+            return Some(plain(LogicalType::Int64).with_source_type_named(Some(source_type)));
         }
         Schema::primitive(hints.get("connect.type")?).filter(|narrow| {
             (schema.logical_type, narrow.logical_type) == (LogicalType::Int32, LogicalType::Int16)

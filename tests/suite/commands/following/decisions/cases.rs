@@ -117,6 +117,32 @@ pub(super) fn case(decision: Decision) -> Case {
             prints  {"table":"t","insert":{"n":9007199254740993}}
         "#]),
 
+        Decision::UnsignedNumber => (Setting::Offline, r#"
+            table   n bigint
+            line    {"value":{"schema":{"type":"struct","fields":[{"field":"n","type":"int64",
+                    "parameters":{"__debezium.source.column.type":"BIGINT UNSIGNED"}}]},"payload":{"n":-2}}}
+            provoke 0
+        "#, &[r#"
+            table   n <<use the type (decimal\(20\))>>
+            prints  {"table":"t","insert":{"n":18446744073709551614}}
+        "#, r#"
+            mapping columns.n.<<as = "number">>
+            prints  {"table":"t","insert":{"n":-2}}
+        "#]),
+
+        Decision::EarlyTime => (Setting::Offline, r#"
+            table   id bigint PRIMARY KEY, at timestamp
+            mapping format = "debezium"; times = "adaptive"
+            line    {"key":{"id":1},"value":{"op":"c","after":{"id":1,"at":1796026500000}}}
+            provoke 0
+        "#, &[r#"
+            mapping columns.at.<<set (as = "[\w-]+") if that is the source>>
+            prints  {"table":"t","upsert":{"id":1,"at":"2026-11-30T08:15:00"}}
+        "#, r#"
+            mapping columns.at.<<or (as = "[\w-]+") if the time is right>>
+            prints  {"table":"t","upsert":{"id":1,"at":"1970-01-21T18:53:46.5"}}
+        "#]),
+
         Decision::GuessedType => (Setting::Offline, r#"
             table   zip bigint
             mapping guessed_numbers = ["zip"]
@@ -541,6 +567,7 @@ pub(super) fn case(decision: Decision) -> Case {
         "#]),
 
         Decision::LoneTombstone => (Setting::Postgres, r#"
+            compact
             table   id bigint PRIMARY KEY
             mapping format = "debezium"; when."value.source.table" = "a"
             record  {"id":1} {"op":"c","after":{"id":1},"source":{"table":"a"}}
@@ -727,6 +754,25 @@ pub(super) fn case(decision: Decision) -> Case {
         "#, r#"
             sink    target.<<replica = true>>
             rows    id, (SELECT parent FROM child) => 2|1
+        "#]),
+
+        Decision::HiddenCascade => (Setting::Mysql, r#"
+            table   id bigint PRIMARY KEY, n bigint
+            mapping rows = "value.data"; key_from = "value"; delete_when."value.type" = "delete"
+            root    CREATE USER $T IDENTIFIED BY 'ordinary'; GRANT ALL ON $T TO $T;
+                    GRANT ALL ON kafka_offsets TO $T; GRANT ALL ON oncesink_topics TO $T;
+                    GRANT ALL ON oncesink_events TO $T; GRANT ALL ON oncesink_dead_letters TO $T;
+                    GRANT ALL ON oncesink_migrations TO $T; GRANT ALL ON oncesink_completeness TO $T
+            run     sed -i -E 's#mysql://[a-z0-9]+#mysql://$T#' oncesink.toml
+            record  - {"type":"insert","data":{"id":1,"n":5}}
+            record  - {"type":"update","data":{"id":2,"n":5},"old":{"id":1}}
+            provoke 4 $RUN
+        "#, &[r#"
+            root    <<Run: (GRANT .*?;)>>
+            rows    id => 2
+        "#, r#"
+            sink    target.<<replica = true>>
+            rows    id => 2
         "#]),
 
         Decision::RejectedDelete => (Setting::Postgres, r#"

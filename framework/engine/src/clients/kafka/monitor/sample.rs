@@ -98,7 +98,14 @@ impl Monitor {
                 .and_then(|reader| read(reader, &wanted, each, inflates, &is_cancelled));
             let _ = sender.send(parts);
         });
-        sample.await.unwrap_or_else(|_| Err(MonitorError::Transient("the read was cancelled".into())))
+        let sample: Sample = sample.await.unwrap_or_else(|_| Err(failed("the read was cancelled")))?;
+
+        for slice in sample.parts.iter().map(Part::slice).filter(|slice| slice.has_tombstone_after_gap()) {
+            if self.is_compacted(&slice.topic_partition().topic).await? == Some(false) {
+                slice.rule_out_compaction();
+            }
+        }
+        Ok(sample)
     }
 }
 

@@ -46,6 +46,19 @@ pub enum TransactionalIdResponse {
 
 /// # Errors
 /// As [`MonitorError`] says.
+/// What `cleanup.policy` and `delete.retention.ms` say about the gaps in a topic.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum TopicCleanup {
+    /// We may not read these settings.
+    Unknown,
+    Uncompacted,
+    /// With `also_deletes`, retention removes the last record of a key too.
+    Compacted {
+        tombstone_retention_ms: i64,
+        also_deletes: bool,
+    },
+}
+
 impl Monitor {
     /// Returns whether records can be written to this topic.
     pub async fn output(&self, topic: &str) -> Result<TopicWritability, MonitorError> {
@@ -79,6 +92,21 @@ impl Monitor {
         let name = topic.to_owned();
         let policy = self.ask(move |client| ffi::topic_setting(client, &name, &[c"cleanup.policy"], TIMEOUT));
         Ok(policy.await?.pop().flatten().map(|policy| policy.contains("compact")))
+    }
+
+    /// Returns how the brokers clean a topic up.
+    pub(crate) async fn cleanup(&self, topic: &str) -> Result<TopicCleanup, MonitorError> {
+        let (name, keys) = (topic.to_owned(), [c"cleanup.policy", c"delete.retention.ms"]);
+        let settings = self.ask(move |client| ffi::topic_setting(client, &name, &keys, TIMEOUT)).await?;
+        let [Some(policy), retention] = &settings[..] else { return Ok(TopicCleanup::Unknown) };
+
+        Ok(match retention.as_ref().and_then(|milliseconds| milliseconds.parse().ok()) {
+            _ if !policy.contains("compact") => TopicCleanup::Uncompacted,
+            Some(tombstone_retention_ms) => {
+                TopicCleanup::Compacted { tombstone_retention_ms, also_deletes: policy.contains("delete") }
+            }
+            None => TopicCleanup::Unknown,
+        })
     }
 
     /// Returns whether the brokers replace the timestamps of a topic's records, or `None` if we may not read

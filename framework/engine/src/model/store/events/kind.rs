@@ -101,7 +101,7 @@ event_kinds! {
     Discarded = "discarded", Information;
     /// An operator accepted a change of the paths of the event ids.
     DedupeChanged = "dedupe_changed", Information;
-    /// An operator let sinks use a damaged target again.
+    /// A damaged target, or a gap that may hide a delete, was accepted.
     DamageAccepted = "damage_accepted", Information;
 }
 

@@ -72,6 +72,7 @@ pub(super) fn report_given_up(
         | GiveUpReason::Stopped { .. }
         | GiveUpReason::TooManyBadRecords { .. }
         | GiveUpReason::MissingParentRow { .. }
+        | GiveUpReason::PurgedGap(_)
         | GiveUpReason::TableFailed
         | GiveUpReason::StrayCommit => {}
     }

@@ -48,6 +48,7 @@ use crate::runtime::supervisor::watch::{BackgroundTaskResult, SharedWatchList, p
 use crate::runtime::supervisor::watchers::foreign_key_wait::ForeignKeyWaitTracker;
 use crate::runtime::supervisor::watchers::outside_changes::ExternalChangeDetector;
 use crate::runtime::supervisor::{handover, lag_ages};
+use crate::runtime::writer::gaps::GapGuard;
 use crate::runtime::writer::{self, NewFieldRecorder, WriterHandle, WriterMessage, WriterSettings};
 use crate::util::names;
 
@@ -210,6 +211,7 @@ impl SessionInputs<'_> {
         }
 
         WriterSettings {
+            gaps: Arc::new(GapGuard::new(self.checked.monitor.clone(), settings.on_expired)),
             batch,
             batch_interval: settings.batch_interval(),
             read_ahead_bytes: settings.payload_share(),

@@ -89,6 +89,8 @@ impl PartitionMachine {
                 AfterRelease::Halt(PartitionHalt::truncated(None))
             }
 
+            GiveUpReason::PurgedGap(reason) => AfterRelease::Halt(PartitionHalt::in_place(reason)),
+
             // Bad records stop the partition.
             GiveUpReason::TooManyBadRecords { bad, records } => {
                 AfterRelease::Halt(PartitionHalt::too_many_bad_records(&bad, records))

@@ -54,6 +54,7 @@ impl WriterLoop {
             policy: self.settings.policy,
             inbox: self.settings.inbox.clone(),
             swaps: Some(Arc::clone(&self.settings.swaps)),
+            gaps: Some(Arc::clone(&self.settings.gaps)),
             must_reopen_sink: false,
             call_max: self.settings.call_max,
             next_sink_number: self.last_sink_number,

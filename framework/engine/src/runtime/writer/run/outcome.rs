@@ -80,6 +80,7 @@ impl WriterLoop {
             TransactionOutcome::NotMine(matched) => WriterEvent::NotMine { matched },
             TransactionOutcome::Contended(locked) => WriterEvent::Contended { locked },
             TransactionOutcome::DeadLetterTooLarge(records) => WriterEvent::DeadLetterTooLarge { records },
+            TransactionOutcome::PurgedGap(place, reason) => WriterEvent::PurgedGap { place, reason },
             TransactionOutcome::Withdrawn => WriterEvent::Withdrawn,
             TransactionOutcome::DuplicateId => self.event_for_rollback(inbox::duplicate_id_failure(), None),
             TransactionOutcome::RolledBack(failure) => self.event_for_rollback(failure, slow_record),

@@ -55,6 +55,8 @@ pub(crate) enum WriterEvent {
     NotMine { matched: Vec<bool> },
     /// The transaction was rolled back because other transactions have locked these offset rows.
     Contended { locked: Vec<TopicPartition> },
+    /// The transaction has not begun, because a gap in this partition may hide a delete.
+    PurgedGap { place: TopicPartition, reason: String },
     /// The transaction was rolled back or never began, because these records are bad.
     Bad { records: Vec<BadRecord> },
     /// The transaction was rolled back because these records were rejected while it was written. The verdicts
@@ -246,6 +248,8 @@ pub(crate) enum GiveUpReason {
     /// This record, which has this leader epoch, cannot be written now but is not known to be bad. Everything
     /// before it is stored. It is retried until it can be written or an operator skips it.
     Waiting { bad: BadRecord, leader_epoch: Option<i32> },
+    /// Kafka may have purged a tombstone from a gap after the stored offset.
+    PurgedGap(String),
     /// The consumer may have fetched from another topic of the same name.
     OtherTopicId,
     /// The queue delivered an error, or records are missing.

@@ -43,6 +43,12 @@ impl WriterState {
                 }
                 self.queue.push_front(transaction);
             }
+            WriterEvent::PurgedGap { place, reason } => {
+                if let Some(index) = transaction.parts.iter().position(|claimed| *claimed.place() == place) {
+                    self.give_up(transaction.parts.remove(index), GiveUpReason::PurgedGap(reason), effects);
+                }
+                self.queue.push_front(transaction);
+            }
 
             WriterEvent::Suspect(_) if some_left => self.queue.push_front(transaction),
             WriterEvent::Suspect(error) => return self.suspect(transaction, error, effects),

@@ -121,6 +121,7 @@ impl ScriptedStore {
             policy: self.policy,
             inbox: None,
             swaps: None,
+            gaps: None,
             must_reopen_sink: false,
             call_max: Duration::from_millis(200),
             next_sink_number: 1,
