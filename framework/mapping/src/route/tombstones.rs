@@ -134,11 +134,12 @@ fn unexpected_tombstone<T: Table>(mapping: &Mapping<T>) -> RecordError {
 
 /// Returns how the tombstones of a mapping could delete rows.
 fn advice_for_deletes<T: Table>(mapping: &Mapping<T>) -> Option<String> {
-    let factory = mapping.table_factory.filter(|_| !mapping.is_statement())?;
     if mapping.mode.folds() || mapping.replaces() {
-        return Some(". If it should delete the row with its key, set delete = \"tombstone\"".to_owned());
+        let target = if mapping.is_selection() { "what its key has stored" } else { "the row with its key" };
+        return Some(format!(". If it should delete {target}, set delete = \"tombstone\""));
     }
 
+    let factory = mapping.table_factory.filter(|_| !mapping.is_statement())?;
     let is_record_key = |source: &Option<ColumnSource>| *source == Some(ColumnSource::Key(Vec::new()));
     let column = mapping.sources.iter().position(is_record_key).map(|index| &mapping.table.columns()[index]);
     let definition = column.map(|column| {
