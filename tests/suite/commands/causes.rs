@@ -166,3 +166,17 @@ async fn skipping_is_not_offered_if_all_waiting_records_are_bad() {
     assert_eq!(causes(&pipeline, 3).await, ["FIX error 3000 at 0"]);
     assert!(!pipeline.cli("check").await.out.contains("oncesink skip"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_mapped_column_that_an_upsert_lacks_gets_its_statement() {
+    let mut pipeline = TestPipeline::<Sqlite>::create("mapped_column", 1).await;
+    pipeline.schema.execute("CREATE TABLE t (id integer PRIMARY KEY)").await;
+    pipeline.sink_lines =
+        "table = { table = 't', mode = 'upsert', delete = 'none', columns.buyer = 'value.buyer.id' }"
+            .to_owned();
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(0).key("1").value(r#"{"buyer":{"id":7}}"#)]).await;
+
+    pipeline.schema.execute(&pipeline.cli("check --ddl").await.out).await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.texts("SELECT id || ' ' || buyer FROM t").await, ["1 7"]);
+}

@@ -225,7 +225,10 @@ impl<T: Table> PlannedTables<T> {
     /// then stop, because a mapping does not compile without its columns.
     fn add_configured(&mut self, topic: &str, records: &[Record<'_>]) -> Result<bool, String> {
         let mut can_continue = true;
-        let mappings = self.factory.without_tables(&self.config, topic)?;
+        let primary_key = |name: &TableName| self.tables.get(name).map(|table| table.primary_key());
+        let mappings = self
+            .factory
+            .without_tables(&self.config, topic, &|name| primary_key(name).unwrap_or_default())?;
         let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
 
         for mapping in routes.mappings() {

@@ -7,6 +7,7 @@ use super::sql::TableLayout;
 use super::{column_inputs, limits};
 use crate::batch::encode::TopicMappings;
 use crate::config::naming::suggests_identifier;
+use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableSinkConfig, WriteMode};
 use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
@@ -35,7 +36,7 @@ impl<T: Table> TableFactory<T> {
         topic: &str,
         records: &[Record<'_>],
     ) -> Result<Vec<(String, String)>, String> {
-        let mappings = self.without_tables(keys, topic)?;
+        let mappings = self.without_tables(keys, topic, &|_| Vec::new())?;
         let topic = mappings.topic(topic).map_err(|failure| failure.message)?;
         let mut tables = Vec::new();
         for mapping in topic.mappings().filter(|mapping| !mapping.is_statement()) {
@@ -50,17 +51,24 @@ impl<T: Table> TableFactory<T> {
         Ok(tables)
     }
 
-    /// Compiles the table mappings of a topic as if none of their tables existed.
+    /// Compiles the table mappings of a topic as if none of their tables existed. A mapping without `key` gets
+    /// the result of `primary_key`, which is empty for a table that really is missing.
     pub(super) fn without_tables(
         self,
         keys: &ConfiguredTableMappings,
         topic: &str,
+        primary_key: &dyn Fn(&TableName) -> Vec<String>,
     ) -> Result<TopicMappings<T>, String> {
         let mut takers = Vec::new();
-        for (name, section) in keys.sections(topic) {
+        for (name, mut section) in keys.sections(topic) {
             let taker = match section.write_mode {
                 WriteMode::Skip => Ok(TableRoute::Skip(section.when)),
-                _ => section.table(topic).and_then(|table| self.map_absent_table(section, table)),
+                _ => section.table(topic).and_then(|table| {
+                    if section.key.is_empty() && section.mode.folds() {
+                        section.key = primary_key(&table);
+                    }
+                    self.map_absent_table(section, table)
+                }),
             };
             takers.push(taker.map_err(|why| format!("{name}: {why}"))?);
         }
