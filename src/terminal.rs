@@ -150,7 +150,16 @@ pub(crate) fn break_at_sentences(line: &str, width: usize) -> String {
         previous = next;
         ends_sentence
     });
-    if measure_text_width(line) > width { fill("", sentences, ROW_INDENT, width) } else { line.to_owned() }
+    if measure_text_width(line) <= width {
+        return line.to_owned();
+    }
+
+    // A remark in parentheses is never a part of what is pasted.
+    let pieces = sentences.flat_map(|sentence| {
+        let remark = sentence.find(" (if ").map_or(sentence.len(), |space| space + 1);
+        <[&str; 2]>::from(sentence.split_at(remark))
+    });
+    fill("", pieces.filter(|piece| !piece.is_empty()), ROW_INDENT, width)
 }
 
 /// Escapes control characters, so that text from a record or a server cannot control the terminal.

@@ -250,7 +250,7 @@ fn describe_server(context: &CommandContext, store: &StoreCheckReport, targets: 
     let routes = targets.iter().map(|(topic, tables)| route(context, topic, tables));
     let encryption = store.encryption.as_ref().map(|method| format!("; {method}")).unwrap_or_default();
     let role = store.role.as_ref().map(|role| format!("; role {role}")).unwrap_or_default();
-    format!("{}{encryption}{role}; {}", store.server_version, context.output.list(routes, ", "))
+    format!("{}{encryption}{role}; {}", store.server_version, context.output.list(routes, "; "))
 }
 
 /// Returns a text such as `orders -> public.orders, public.lines`.

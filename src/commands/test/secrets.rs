@@ -6,7 +6,7 @@ use oncesink::config::{Secret, SupportedKindsAndProperties};
 use toml::de::{DeTable, DeValue};
 
 /// A placeholder that is valid as a password, a user name and a broker address.
-const PLACEHOLDER: &str = "not-set:1";
+pub(super) const PLACEHOLDER: &str = "not-set:1";
 
 /// Replaces each unresolvable `${env:...}` and `${file:...}` in the connection options with a placeholder.
 /// Line numbers do not change, so error messages stay correct.

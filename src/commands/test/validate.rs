@@ -1,15 +1,17 @@
 //! `test` without records, which validates all sinks and relays of a configuration.
 
 use oncesink::command_hints;
-use oncesink::config::{Config, SinkSection};
+use oncesink::config::{Config, KafkaSection, SinkSection};
 use oncesink::internal::config::warnings_about_copies;
 use serde_json::json;
 
+use super::secrets::PLACEHOLDER;
 use crate::exit::{CliError, Exit};
 use crate::output::{ResultPrinter, counted};
 use crate::partition_selector;
 use crate::registry::ConnectorRegistry;
 
+const MECHANISMS: [&str; 5] = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "GSSAPI"];
 const UNKNOWN: &str = "secrets, connections, permissions, topics, tables and records";
 
 /// `name` limits the validation to one sink or relay, but the whole configuration must still be readable.
@@ -29,6 +31,7 @@ pub(super) fn run(
     };
 
     let (mut mistakes, mut warnings) = (Vec::new(), warnings_about_copies(&config.sinks));
+    mistakes.extend(unknown_mechanism(&config.kafka));
     for sink in &sinks {
         let found = registry.validate(sink)?;
         mistakes.extend(found.mistakes);
@@ -51,4 +54,17 @@ pub(super) fn run(
     });
     output.print(&result, &lines.join("\n"))?;
     Ok(Exit::Done)
+}
+
+/// librdkafka checks the SASL mechanism only when it creates a client, which would contact the brokers.
+fn unknown_mechanism(kafka: &KafkaSection) -> Option<String> {
+    let properties = kafka.current().ok()?;
+    properties
+        .get("security.protocol")
+        .filter(|protocol| protocol.to_ascii_lowercase().starts_with("sasl"))?;
+
+    let mechanism = properties.get("sasl.mechanisms").or(properties.get("sasl.mechanism"))?;
+    let is_known = mechanism == PLACEHOLDER || MECHANISMS.contains(&mechanism.as_str());
+    (!is_known)
+        .then(|| format!("kafka.sasl.mechanism: unknown value; write one of {}", MECHANISMS.join(", ")))
 }

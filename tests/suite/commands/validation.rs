@@ -79,6 +79,15 @@ async fn all_sinks_and_relays_are_validated_without_a_connection() {
 }
 
 #[tokio::test]
+async fn a_misspelled_login_is_found_without_its_secrets() {
+    let login =
+        "[kafka]\nsecurity.protocol = 'SASL_SSL'\nsasl.username = 'app'\nsasl.mechanism = 'SCRAM-SHA-512'";
+    let config = configuration("postgres", "['orders']", "").replace("[kafka]", login);
+    validate(&config, 0, "ok: ").await;
+    validate(&config.replace("-SHA-", "-"), 2, "kafka.sasl.mechanism: unknown value").await;
+}
+
+#[tokio::test]
 async fn results_need_records_and_records_need_results() {
     let folder = Folder::new();
     folder.write("oncesink.toml", configuration("postgres", "['orders']", ""));
