@@ -184,7 +184,7 @@ mod tests {
         let arguments = CliArguments::try_parse_from(format!("oncesink {line}").split(' ')).unwrap();
 
         match &arguments.command {
-            CliCommand::Check { promote } => check::run(&context, promote).await,
+            CliCommand::Check(args) => check::run(&context, args).await,
             CliCommand::Events(args) => events::run(&context, args).await,
             CliCommand::Migrate(args) => migrate::run(&context, args).await,
             CliCommand::Pause(args) => pause::run(&context, args).await,

@@ -19,7 +19,7 @@ use oncesink_engine::{Failure, TopicPartition};
 
 use super::completeness::accept_gap;
 use super::summary::EventSummary;
-use super::{EventQuery, SqlStore, copies, operator, pause, recent_events};
+use super::{EventQuery, SqlStore, SqlTransaction, copies, operator, pause, recent_events};
 
 /// Implements the pause, resume and event operations for a store with SQL tables.
 pub struct SqlOperatorControls<'s, S>(pub &'s S);

@@ -49,6 +49,7 @@ impl ColumnConverter {
             keeps_plain_values: _,
             takes_typed: _,
             takes_any: _,
+            is_signed_column: _,
         } = self;
 
         ActiveOptions {

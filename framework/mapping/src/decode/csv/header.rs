@@ -15,6 +15,9 @@ use crate::value;
 
 pub(super) const IS_HEADER: &str = "is a header; to skip it, set header = \"skip\"";
 
+/// The name of a field, and its value in a line.
+type NamedValue<'l, 't> = (&'l String, &'l Option<Cow<'t, str>>);
+
 /// For each value of a header, the position of its name in `fields`.
 pub(super) struct FieldOrder(Vec<usize>);
 
@@ -67,7 +70,7 @@ impl FieldOrder {
         format: &'l CsvFormat,
         line: &'l CsvLine<'t>,
         optional: usize,
-    ) -> Result<Vec<(&'l String, &'l Option<Cow<'t, str>>)>, String> {
+    ) -> Result<Vec<NamedValue<'l, 't>>, String> {
         if line.len() > self.0.len() {
             return Err(format!("has more values than the {} in its header", self.0.len()));
         }
