@@ -216,7 +216,7 @@ pub(super) fn stops_partition(
     bad: &BadRecord,
 ) -> bool {
     match sink.on_bad_record {
-        _ if reason == Reason::UnreadableHeaders => true,
+        _ if reason.always_stops() => true,
         _ if sample.is_in_dead_letter_range(bad) => false,
         OnBadRecord::Stop => true,
         OnBadRecord::DeadLetter => false,

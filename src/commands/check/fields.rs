@@ -63,7 +63,7 @@ pub(super) async fn check(
             Ok(surveys) => {
                 for mut survey in surveys.into_iter().filter(|survey| columns.insert(survey.column())) {
                     let read = read_rows(context, sink, &mut *survey, promoted).await;
-                    describe(context, sink, &*survey, read, promoted, &mut report);
+                    describe(sink, &*survey, read, promoted, &mut report);
                 }
             }
             Err(why) => report.checks.push(promoted.problem(topic, why)),
@@ -110,14 +110,15 @@ async fn read_rows(
 }
 
 fn describe(
-    context: &CommandContext,
     sink: &SinkSection,
     survey: &dyn FieldSurvey,
     read: Result<(), String>,
     promoted: &mut PromotedFields,
     report: &mut CheckReport,
 ) {
-    let (column, names) = (survey.column(), context.output.list(survey.names(), ", "));
+    // Each name is a possible argument of `--promote`, so all are listed. A long line is broken at the semicolons.
+    let names = Vec::from_iter(survey.names().chunks(10).map(|names| names.join(", "))).join("; ");
+    let column = survey.column();
     if !names.is_empty() {
         // A role that may only insert cannot read the table, which is no reason for a warning.
         let remark = read.clone().err().unwrap_or_else(|| {

@@ -180,3 +180,16 @@ async fn a_mapped_column_that_an_upsert_lacks_gets_its_statement() {
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.texts("SELECT id || ' ' || buyer FROM t").await, ["1 7"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stop_that_no_policy_avoids_fails_the_check() {
+    let mut pipeline = TestPipeline::<Sqlite>::create("changed_header", 1).await;
+    pipeline.schema.execute("CREATE TABLE t (name text, city text, n integer)").await;
+    pipeline.sink_lines = "on_bad_record = 'dead-letter'\n\
+        table = { table = 't', format = 'csv', fields = ['name', 'city', 'n'], header = 'skip' }"
+        .to_owned();
+    let lines = ["Ada,Ulm,1", "name,city,count", "Bo,Kiel,2"];
+    pipeline.kafka.produce(&pipeline.topic, lines.map(|line| Record::to(0).value(line))).await;
+
+    assert_eq!(causes(&pipeline, 3).await, ["FIX csv_header 1 at 1"]);
+}
