@@ -495,8 +495,10 @@ pub(crate) fn missing_row_action<T: Table>(
         // The condition of the mapping may exclude the row.
         return MissingRowAction::Skip;
     }
-    if step.action == RowAction::Delete && !row.record_key.is_empty() {
-        // The key of the new row could have defaults in place of the old values.
+    if step.action == RowAction::Delete
+        && (row.has_only_record_key(step) || row.has_record_key_outside_key(step))
+    {
+        // Such a delete does not find its row by the key alone.
         return MissingRowAction::Skip;
     }
     if step.action == RowAction::Delete {

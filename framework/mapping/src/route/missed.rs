@@ -43,9 +43,12 @@ fn is_in_key_or_row(path: &FieldPath) -> bool {
 
 /// Returns whether a field is missing or null, or has the default value of its type.
 pub(super) fn is_blank(input: FilterInput<'_, '_>, path: &FieldPath) -> bool {
-    input
-        .written_at(path)
-        .is_none_or(|text| PLACEHOLDERS.contains(&&*text) || ["", "[]", "{}"].contains(&&*text))
+    input.written_at(path).is_none_or(|text| is_blank_text(&text))
+}
+
+/// Returns whether a value, without its quotes, is the default value of its type.
+pub(crate) fn is_blank_text(text: &str) -> bool {
+    PLACEHOLDERS.contains(&text) || ["", "[]", "{}"].contains(&text)
 }
 
 /// Returns whether a condition tests the operation of a change event.

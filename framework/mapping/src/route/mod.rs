@@ -10,7 +10,7 @@ pub(crate) mod doubt;
 mod envelopes;
 mod excluded;
 mod key_fields;
-mod missed;
+pub(crate) mod missed;
 pub(crate) mod moved;
 mod removals;
 pub(crate) mod router;

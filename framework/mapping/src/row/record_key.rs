@@ -2,6 +2,7 @@
 
 use super::{RowBuilder, reject_column};
 use crate::map::source::ColumnSource;
+use crate::route::missed::is_blank_text;
 use crate::route::step::{RecordResult, RowAction, RowStep, StepKind};
 use crate::table::column::Table;
 
@@ -45,6 +46,12 @@ impl<'b> RowBuilder<'b> {
     /// belong to another record key.
     pub(crate) fn has_record_key_outside_key<T: Table>(&self, step: &RowStep<'_, '_, T>) -> bool {
         self.record_key.iter().any(|column| !step.mapping.key.contains(column))
+    }
+
+    /// Returns whether the record key has a blank, as that of a delete does for a column that is not logged.
+    pub(crate) fn has_blank_record_key<T: Table>(&self, step: &RowStep<'_, '_, T>) -> bool {
+        let mut cells = self.record_key.iter().filter_map(|column| self.json_cell(step.mapping, *column));
+        cells.any(|json| is_blank_text(json.trim_matches('"')))
     }
 
     /// The old row of a delete can be missing, so the record key takes the place of its fields.

@@ -5,6 +5,8 @@ use super::case::{BadAt, Case, Database, Rec, kv};
 cases!(
     events_without_the_old_key,
     key_that_lacks_the_record_key,
+    delete_with_a_blank_record_key_is_not_lost,
+    soft_delete_before_its_row_keeps_its_version,
     removal_spares_the_row_of_its_event,
     soft_delete_finds_its_row_by_the_record_key,
     older_event_removes_no_newer_row,
@@ -96,6 +98,30 @@ fn key_that_lacks_the_record_key() -> Case {
     .rows("SELECT id, day FROM undecided ORDER BY id", ["1|1", "2|2", "4|4"])
     .rows("SELECT id, day FROM removing ORDER BY id", ["1|1", "5|4"])
     .rows("SELECT id, day FROM keeping ORDER BY id", ["2|2", "5|4"])
+}
+
+/// The record key is a column that the source does not log for a delete.
+fn delete_with_a_blank_record_key_is_not_lost() -> Case {
+    Case::variants(
+        "CREATE TABLE {t} (id integer, day integer PRIMARY KEY, n integer)",
+        &[
+            ("undecided", &format!("{{ {COPY} }}")),
+            ("keeping", &format!("{{ {COPY}, moved_rows = 'keep' }}")),
+        ],
+        &[event("c", "7", "1", 1), event("c", "7", "2", 1), event("d", "0", "2", 0)],
+    )
+    .bad([bad_at("undecided", 2)])
+    .rows("SELECT id, day FROM undecided ORDER BY day", ["7|1", "7|2"])
+    .rows("SELECT id, day FROM keeping", ["7|1"])
+}
+
+fn soft_delete_before_its_row_keeps_its_version() -> Case {
+    Case::variants(
+        "CREATE TABLE t (id integer, day integer, n integer, gone boolean, PRIMARY KEY (id, day))",
+        &[("t", &format!("{{ {COPY}, delete = 'soft:gone', newer = 'n' }}"))],
+        &[event("d", "1", "5", 20), event("c", "1", "5", 10)],
+    )
+    .rows("SELECT id, day, n FROM t WHERE gone", ["1|5|20"])
 }
 
 /// The row was doubled earlier. Its own version keeps the column that no event has.

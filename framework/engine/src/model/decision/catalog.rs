@@ -606,7 +606,7 @@ decisions! {
         scope: Record,
         situation: "A key column of a copy is not in the record key. A delete, or an update without its old \
             row, finds no row that has both its key and its record key. Another row has its record key, or \
-            the update would overwrite the row of another one. A flattened event counts as an update only if it \
+            the row with its key has another one and the event is an update or has a blank record key. A flattened event counts as an update only if it \
             has `__op`.",
         options: ["moved_rows"],
         answers: [

@@ -193,7 +193,8 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         if checks {
             preceding.add(pending, Some(by_record_key()), Some(Decision::MovedKey))?;
         }
-        if checks && is_write && row.has_record_key_outside_key(step) {
+        // A delete whose record key is blank may be meant for the row with its key.
+        if checks && (is_write || row.has_blank_record_key(step)) && row.has_record_key_outside_key(step) {
             let by_key = RowSearch::new(&mapping.key, &row.record_key);
             preceding.add(pending, Some(by_key), Some(Decision::MovedKey))?;
         }
