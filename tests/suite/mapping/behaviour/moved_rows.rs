@@ -6,6 +6,7 @@ cases!(
     flattened_events_outside_the_filter,
     whole_events_outside_the_filter,
     rows_move_between_routes,
+    zero_time_is_inside_a_filter_for_absence only sqlite "the rule does not depend on the database",
     removal_never_inserts_a_marked_row,
     snapshot_removes_a_row_of_any_version,
     conditions_on_the_key_select_events only sqlite "the rule does not depend on the database",
@@ -34,6 +35,22 @@ fn whole(op: &str, id: u8, region: &str) -> Rec {
     let part = if op == "d" { "before" } else { "after" };
     let value = format!(r#"{{"op":"{op}","{part}":{{"id":{id},"region":"{region}"}},"source":{{"lsn":1}}}}"#);
     kv(&format!(r#"{{"id":{id}}}"#), &value)
+}
+
+fn zero_time_is_inside_a_filter_for_absence() -> Case {
+    let copy = format!("{COPY}, when.'value.region' = {{ exists = false }}");
+    let zero = "0001-01-01T00:00:00Z";
+
+    Case::variants(
+        TABLE,
+        &[
+            ("undecided", &format!("{{ {copy} }}, {REST}")),
+            ("removing", &format!("{{ {copy}, {REMOVE} }}, {REST}")),
+        ],
+        &[flattened(1, zero, false), flattened(1, zero, false), flattened(2, "eu", false)],
+    )
+    .rows("SELECT id FROM undecided", ["1"])
+    .rows("SELECT id FROM removing", ["1"])
 }
 
 /// Row 1 leaves the filter, and the delete of row 2 has a default. Row 3 has a blank delete before its key is
