@@ -27,11 +27,15 @@ use crate::util::partition_log::log_partition;
 /// How long the settings of a topic, or the lack of a time until which it is complete, are remembered.
 const REMEMBERED_MS: i64 = 60_000;
 
+/// How old the times of a running sink without lag can be. `complete_until` is written only every few seconds.
+const RUNNING_AGE_MAX_MS: i64 = 60_000;
+
 /// What the writers of a sink know about its topics with gaps.
 #[derive(Debug)]
 pub struct GapGuard {
     monitor: Monitor,
     on_expired: OnExpired,
+    started_at: i64,
     topics: Mutex<HashMap<Arc<str>, KnownTopic>>,
 }
 
@@ -87,7 +91,7 @@ impl WriteAttempt {
 
 impl GapGuard {
     pub(crate) fn new(monitor: Monitor, on_expired: OnExpired) -> Self {
-        Self { monitor, on_expired, topics: Mutex::default() }
+        Self { monitor, on_expired, started_at: now(), topics: Mutex::default() }
     }
 
     async fn topic(&self, name: &Arc<str>) -> Result<KnownTopic, Failure> {
@@ -158,7 +162,8 @@ impl GapGuard {
         age_max: i64,
     ) -> Result<Option<Interval>, Failure> {
         let (place, began) = (part.topic_partition(), now());
-        let may_be_old = |time: Option<i64>| time.is_none_or(|time| began.saturating_sub(time) > age_max);
+        let may_be_old =
+            |time: Option<i64>| time.is_none_or(|time| is_old(time, began, self.started_at, age_max));
         let gaps = part.slice().gaps(part.interval());
         let gaps = Vec::from_iter(gaps.filter(|gap| may_be_old(gap.previous_timestamp)));
         if gaps.is_empty() {
@@ -193,6 +198,24 @@ impl GapGuard {
     }
 }
 
+/// With a very short retention, a sink that keeps up would otherwise stop at the marker of a transaction.
+fn is_old(time: i64, now: i64, started_at: i64, age_max: i64) -> bool {
+    now.saturating_sub(time) > if time >= started_at { age_max.max(RUNNING_AGE_MAX_MS) } else { age_max }
+}
+
 fn now() -> i64 {
     jiff::Timestamp::now().as_millisecond()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_short_retention_counts_only_for_times_before_the_start() {
+        let (started_at, age_max) = (100_000, 110);
+        assert!(is_old(99_000, 105_000, started_at, age_max));
+        assert!(!is_old(101_000, 105_000, started_at, age_max));
+        assert!(is_old(101_000, 162_000, started_at, age_max));
+    }
 }
