@@ -140,26 +140,26 @@ fn words(text: &str) -> Vec<&str> {
     words
 }
 
-/// Breaks a line that is longer than `width` after a sentence or a clause. A sentence that is longer than that
-/// stays whole, and so does quoted text, because both may have to be pasted.
+/// Breaks a line that is longer than `width` between its sentences or clauses. Whatever may have to be pasted stays
+/// whole: a single sentence, quoted text, and a series of SQL statements.
 pub(crate) fn break_at_sentences(line: &str, width: usize) -> String {
-    let (mut is_quoted, mut previous) = (false, ' ');
-    let sentences = line.split_inclusive(|next: char| {
-        is_quoted ^= matches!(next, '"' | '`') && previous != '\\';
-        let ends_sentence = next == ' ' && matches!(previous, '.' | ';') && !is_quoted;
-        previous = next;
-        ends_sentence
-    });
     if measure_text_width(line) <= width {
         return line.to_owned();
     }
 
-    // A remark in parentheses is never a part of what is pasted.
-    let pieces = sentences.flat_map(|sentence| {
-        let remark = sentence.find(" (if ").map_or(sentence.len(), |space| space + 1);
-        <[&str; 2]>::from(sentence.split_at(remark))
-    });
-    fill("", pieces.filter(|piece| !piece.is_empty()), ROW_INDENT, width)
+    let (mut is_quoted, mut starts) = (false, vec![0]);
+    for (index, next) in line.char_indices() {
+        let (before, rest) = line.split_at(index);
+        let begins_statement = rest.chars().take(2).all(|letter| letter.is_ascii_uppercase());
+        let begins_clause = (before.ends_with("; ") && !begins_statement) || rest.starts_with("(if ");
+        if !is_quoted && (before.ends_with(". ") || begins_clause) {
+            starts.push(index);
+        }
+        is_quoted ^= matches!(next, '"' | '`') && !before.ends_with('\\');
+    }
+
+    starts.push(line.len());
+    fill("", starts.windows(2).map(|range| &line[range[0]..range[1]]), ROW_INDENT, width)
 }
 
 /// Escapes control characters, so that text from a record or a server cannot control the terminal.
@@ -187,6 +187,15 @@ mod tests {
         assert_eq!(
             break_at_sentences(line, 20),
             "It is bad.\n    Set exclude = [\"a. b\", \"c; d\"].\n    See the manual"
+        );
+    }
+
+    #[test]
+    fn the_statements_of_a_long_line_stay_together() {
+        let line = "it lacks two policies; add them. Run: CREATE POLICY a; CREATE POLICY b;";
+        assert_eq!(
+            break_at_sentences(line, 25),
+            "it lacks two policies;\n    add them.\n    Run: CREATE POLICY a; CREATE POLICY b;"
         );
     }
 
