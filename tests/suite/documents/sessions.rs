@@ -49,7 +49,7 @@ async fn a_collected_field_gets_its_own_column() {
 async fn a_partition_continues_after_its_column_is_added_and_its_sink_can_be_removed() {
     let example = Example::stopped_by_a_new_field().await;
 
-    example.follow(CHANGES, "When the records change", &[3, 0, 0]).await;
+    example.follow(CHANGES, "When the records change", &[0, 0, 0]).await;
     example.run_until_end(0).await;
     assert_eq!(example.rows().await, 4);
     assert_eq!(example.schema.count("oncesink_complete_until").await, 1);
