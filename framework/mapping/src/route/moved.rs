@@ -219,11 +219,6 @@ impl<T: Table> TopicRoutes<T> {
             let Some(event) = TestedEvent::read(mapping, input) else { continue };
             let option = mapping.section.moved_rows;
 
-            // The router has decided that a zero time meets `exists = false` here.
-            if matched.contains(&section) && matches!(self.sections[section].takes(input), Ok(false)) {
-                continue;
-            }
-
             let cause = match event.verdict(&mapping.section.when, &self.sections[..section]) {
                 Verdict::Takes => {
                     self.add_taker(section, matched);
