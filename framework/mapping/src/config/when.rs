@@ -62,6 +62,12 @@ impl FieldTest<'_> {
         self.result(node.and_then(FoundField::of_node), input) == Some(true)
     }
 
+    /// Returns whether this is `exists = false`, and its field has a zero time.
+    pub(crate) fn fails_for_zero_time(self, input: FilterInput<'_, '_>) -> bool {
+        matches!(self.condition, Condition::Exists(false))
+            && matches!(input.find(self.path), Ok(Some(found)) if found.is_zero_time(input.is_debezium))
+    }
+
     pub(crate) fn is_about_existence(self) -> bool {
         matches!(self.condition, Condition::Exists(_) | Condition::IsSet)
     }
@@ -187,8 +193,7 @@ impl RecordFilter {
     pub(crate) fn fits_without_zero_times(&self, input: FilterInput<'_, '_>) -> Result<bool, RecordError> {
         // `exists = false` is the only test of its field.
         let is_met = |place: &FieldPath| {
-            self.absent_paths().any(|absent| absent == place)
-                && matches!(input.find(place), Ok(Some(found)) if found.is_zero_time(input.is_debezium))
+            self.tests().any(|test| test.path == place && test.fails_for_zero_time(input))
         };
         self.fits_without(input, |place| (input.value.is_none() && is_in_value(place)) || is_met(place))
     }

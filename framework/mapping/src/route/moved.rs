@@ -102,12 +102,13 @@ impl<'i, 'b> TestedEvent<'i, 'b> {
     }
 
     /// Applies the filter that consists of a mapping's `when` and the skips among the `earlier` sections.
-    fn verdict<T>(&self, when: &RecordFilter, earlier: &[TableRoute<T>]) -> Verdict<'b> {
+    /// `is_matched` says that the router has given the event to the mapping, in spite of any zero time.
+    fn verdict<T>(&self, when: &RecordFilter, earlier: &[TableRoute<T>], is_matched: bool) -> Verdict<'b> {
         let (mut is_outside, mut is_unknown) = (false, false);
         // Whether some reason for being outside is an absent field, and whether each is a blank one.
         let (mut lacks_field, mut is_only_blank) = (false, true);
 
-        for test in when.tests() {
+        for test in when.tests().filter(|test| !(is_matched && test.fails_for_zero_time(self.input))) {
             match self.result(test, false) {
                 TestResult { is_met: Some(true), .. } => {}
                 TestResult { is_met: None, .. } => is_unknown = true,
@@ -219,7 +220,8 @@ impl<T: Table> TopicRoutes<T> {
             let Some(event) = TestedEvent::read(mapping, input) else { continue };
             let option = mapping.section.moved_rows;
 
-            let cause = match event.verdict(&mapping.section.when, &self.sections[..section]) {
+            let is_matched = matched.contains(&section);
+            let cause = match event.verdict(&mapping.section.when, &self.sections[..section], is_matched) {
                 Verdict::Takes => {
                     self.add_taker(section, matched);
                     continue;

@@ -14,6 +14,7 @@ cases!(
     marker_dates_and_minus_one_need_a_decision,
     zero_time_meets_exists_false_if_nothing_else_writes_it,
     zero_time_stays_with_the_mapping_that_takes_it,
+    zero_time_keeps_a_row_in_a_filtered_copy,
     zero_time_never_deletes_or_skips_by_its_absence,
 );
 
@@ -220,4 +221,21 @@ fn zero_time_never_deletes_or_skips_by_its_absence() -> Case {
     )
     .rows("SELECT id FROM deleting ORDER BY id", ["2", "3"])
     .rows("SELECT id FROM skipping ORDER BY id", ["2", "3"])
+}
+
+fn zero_time_keeps_a_row_in_a_filtered_copy() -> Case {
+    let mapping = "{ format = 'debezium', moved_rows = 'remove', when.'value.after.gone'.exists = false }, \
+                   { mode = 'skip' }";
+    let event = |(id, op, gone): (i32, &str, &str)| {
+        let after = format!(r#"{{"id":{id},"gone":{gone}}}"#);
+        kv(&format!(r#"{{"id":{id}}}"#), &format!(r#"{{"op":"{op}","before":null,"after":{after}}}"#))
+    };
+    let [null, zero, real] = TIMES;
+
+    Case::variants(
+        "CREATE TABLE t (id integer PRIMARY KEY, gone timestamp)",
+        &[("t", mapping)],
+        &[(1, "c", null), (1, "u", zero), (2, "c", zero), (3, "c", zero), (3, "u", real)].map(event),
+    )
+    .rows("SELECT id, gone FROM t ORDER BY id", ["1|null", "2|null"])
 }
