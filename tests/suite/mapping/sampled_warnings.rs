@@ -234,6 +234,7 @@ async fn an_optional_field_beside_a_nested_one_of_its_name_needs_no_decision() {
 
     // Neither the next nor the last records have the field.
     pipeline.kafka.produce(&pipeline.topic, [Record::to(0).value(without)]).await;
+    assert!(!warns(&mut pipeline, mapping, "check", "missed_exclusion").await);
     assert_eq!(run(&mut pipeline, mapping, "run --until-end").await.0, 0);
     assert_eq!(pipeline.schema.texts("SELECT DISTINCT rest FROM t").await, [without]);
     assert_eq!(pipeline.schema.count("t").await, 32);

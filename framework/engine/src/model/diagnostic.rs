@@ -90,8 +90,8 @@ impl Diagnostic {
 
     /// Creates a finding that fails `check` and refuses a start. The message gives the cause and the answers.
     #[doc(hidden)]
-    pub fn undecided(decision: Decision, message: impl fmt::Display) -> Self {
-        let warning = Self::warning(decision.name(), decision.label(message));
+    pub fn undecided(code: &'static str, decision: Decision, message: impl fmt::Display) -> Self {
+        let warning = Self::warning(code, decision.label(message));
         Self { severity: Severity::FailsCheck, decision: Some(decision), ..warning }
     }
 

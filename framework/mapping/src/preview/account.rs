@@ -114,7 +114,7 @@ impl<T: Table> TopicMappings<T> {
 
         // A decision about an entry of `exclude` says more than the warning about it.
         let decisions = super::missed_exclusions::decisions(topic, records);
-        warnings.retain(|warning| decisions.iter().all(|decision| decision.subject != warning.subject));
+        warnings.retain(|warning| decisions.iter().all(|decision| decision.name() != warning.name()));
         warnings.extend(decisions);
 
         // These need no large sample.

@@ -13,6 +13,9 @@ use crate::decode::json_merge::object;
 use crate::map::mapping::Mapping;
 use crate::table::column::Table;
 
+/// The code of the findings about an entry that matches no sampled field.
+pub(super) const UNMATCHED_EXCLUSION: &str = "unmatched_exclusion";
+
 /// The number of levels of nesting that are searched.
 const DEPTH_MAX: usize = 8;
 
@@ -53,7 +56,7 @@ pub(super) fn warnings<'r, T: Table>(
             "exclude: {entry:?} matches no sampled field, but resembles one. To exclude that field, write {}",
             names::field(&meant)
         );
-        Some(Diagnostic::warning("unmatched_exclusion", text).about(format!("exclude {entry}")))
+        Some(Diagnostic::warning(UNMATCHED_EXCLUSION, text).about(format!("exclude {entry}")))
     };
     section.excluded.entries.iter().filter_map(warning).collect()
 }

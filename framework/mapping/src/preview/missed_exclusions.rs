@@ -9,6 +9,7 @@ use std::borrow::Cow;
 use oncesink_engine::internal::{Decision, names};
 use oncesink_engine::{Diagnostic, Reason, Record};
 
+use super::excluded::UNMATCHED_EXCLUSION;
 use crate::config::exclusions::{Exclusions, Root, with_root};
 use crate::config::naming::lower_case;
 use crate::decode::arena::RecordArena;
@@ -131,7 +132,8 @@ impl SampledEntry {
             excluded.line_replacing(entry, &[std::slice::from_ref(entry), missed].concat()),
             excluded.line_replacing(entry, &[with_root(Root::Row, entry)]),
         );
-        Some(Diagnostic::undecided(Decision::MissedExclusion, message).about(format!("exclude {entry}")))
+        let decision = Diagnostic::undecided(UNMATCHED_EXCLUSION, Decision::MissedExclusion, message);
+        Some(decision.about(format!("exclude {entry}")))
     }
 }
 
