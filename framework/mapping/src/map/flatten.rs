@@ -46,6 +46,8 @@ pub(crate) struct RowFlattener {
     keeps_unmapped: bool,
     /// Whether an object that is null also stays unmapped, so that it clears the fields that were merged into it.
     keeps_nulls: bool,
+    /// Whether `unknown_fields` applies to the rest of an array from which a path selects an element.
+    checks_other_elements: bool,
 }
 
 /// A nested field whose joined name is that of another field, although only one of them can fill a column.
@@ -80,6 +82,7 @@ impl RowFlattener {
             key_slots: mapping.key_fields_in_value.iter().map(|(_, slot)| *slot).collect(),
             literal_slots,
             keeps_nulls: mapping.section.merges_into_rows(),
+            checks_other_elements: mapping.checks_nested_fields,
             keeps_unmapped: matches!(mapping.unknown, UnknownFieldPolicy::Column(_)),
         })
     }
@@ -236,6 +239,10 @@ impl<'b> FlatteningPass<'_, 'b> {
             }
         }
 
+        let is_selected = || projection.is_some_and(|parts| parts.selects_element(&[]));
+        if node.raw.starts_with('[') && !flattener.checks_other_elements && is_selected() {
+            return Ok(None);
+        }
         if !node.raw.starts_with('{') || !flattener.opens(name) {
             return projection
                 .map_or(Ok(Some(UnmappedFieldPart::Whole(node.raw))), |parts| parts.unmapped(node.raw));

@@ -9,6 +9,7 @@ cases!(
     as_option_selects_the_epoch_unit_or_json_text,
     as_option_selects_the_encoding_of_binary_values,
     number_selects_an_element,
+    element_is_selected_in_a_flattened_object,
     element_has_the_type_of_its_schema,
     unread_elements_follow_an_explicit_option,
     exclude_applies_to_selected_elements,
@@ -170,6 +171,15 @@ fn number_selects_an_element() -> Case {
         ],
     )
     .rows("SELECT * FROM t ORDER BY id", ["1|b|x", "2|null|x", "3|named|null"])
+}
+
+fn element_is_selected_in_a_flattened_object() -> Case {
+    Case::variants(
+        "CREATE TABLE t (a_n integer, tag varchar(9))",
+        &[("t", "{ flatten = '_', columns.tag = 'value.a.tags.0' }")],
+        &[v(r#"{"a":{"n":1,"tags":["x","y"]}}"#)],
+    )
+    .rows("SELECT * FROM t", ["1|x"])
 }
 
 fn element_has_the_type_of_its_schema() -> Case {
