@@ -44,8 +44,6 @@ pub enum TransactionalIdResponse {
     Failed(String),
 }
 
-/// # Errors
-/// As [`MonitorError`] says.
 /// What `cleanup.policy` and `delete.retention.ms` say about the gaps in a topic.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum TopicCleanup {
@@ -59,6 +57,8 @@ pub(crate) enum TopicCleanup {
     },
 }
 
+/// # Errors
+/// As [`MonitorError`] says.
 impl Monitor {
     /// Returns whether records can be written to this topic.
     pub async fn output(&self, topic: &str) -> Result<TopicWritability, MonitorError> {
