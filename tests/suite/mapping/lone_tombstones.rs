@@ -61,7 +61,8 @@ async fn run_and_verify_apply_a_lone_tombstone_but_not_that_of_a_resent_delete()
 
     pipeline.run_until_end().await;
     assert_eq!(ids(&pipeline).await, ["2"]);
-    pipeline.cli("verify").await.assert_success();
+    // Compaction may have removed an earlier version of row 2.
+    pipeline.cli("verify").await.assert_failure(4, "agrees with the known records");
 
     pipeline.schema.execute("INSERT INTO t VALUES (1, 5)").await;
     assert_eq!(pipeline.cli("verify").await.code, 1);
