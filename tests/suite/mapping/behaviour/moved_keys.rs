@@ -7,6 +7,7 @@ cases!(
     key_that_lacks_the_record_key,
     delete_with_a_blank_record_key_is_not_lost,
     soft_delete_before_its_row_keeps_its_version,
+    blank_that_its_key_column_rejects only postgres "the rule does not depend on the database",
     removal_spares_the_row_of_its_event,
     soft_delete_finds_its_row_by_the_record_key,
     older_event_removes_no_newer_row,
@@ -72,6 +73,17 @@ fn events_without_the_old_key() -> Case {
         ["undecided", "removing"].map(filler),
         "DELETE FROM undecided WHERE id > 9; DELETE FROM removing WHERE id > 9",
     )
+}
+
+fn blank_that_its_key_column_rejects() -> Case {
+    Case::variants(
+        "CREATE TABLE {t} (id integer, day date, n integer, PRIMARY KEY (id, day))",
+        &[("undecided", &format!("{{ {COPY} }}")), ("removing", &format!("{{ {COPY}, {REMOVE} }}"))],
+        &[event("c", "1", r#""2026-01-05""#, 1), event("d", "2", r#""""#, 0), event("d", "1", r#""""#, 0)],
+    )
+    .bad([bad_at("undecided", 2)])
+    .advice(["decision moved_key: "])
+    .rows("SELECT id FROM undecided UNION ALL SELECT id FROM removing", ["1"])
 }
 
 /// The default of `day` is 1. It is the key of row 1, which no event of another row may change.
