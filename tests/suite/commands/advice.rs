@@ -348,7 +348,7 @@ async fn status_suggests_a_safe_reset_for_a_deleted_offset_row() {
     let line = status.lines().find(|line| line.contains(&format!("{}/1", pipeline.topic))).expect(&status);
     assert!(line.contains("  stopped  ") && line.contains("its row was deleted"), "{status}");
 
-    let reset = &line[line.find("oncesink ").expect(line)..];
+    let reset = status.lines().find_map(|line| Some(&line[line.find("oncesink reset")?..])).expect(&status);
     run_in_shell(&config, &reset.replace("OFFSET", "10")).await.assert_success();
     pipeline.produce(10).await;
     pipeline.run_until_end().await;
