@@ -67,7 +67,7 @@ async fn key_needs_a_unique_index_with_binary_collation_on_sqlite() {
         ("\"folded\"", "has collation NOCASE, which treats different strings as the same key"),
         ("\"trimmed\"", "has collation RTRIM"),
         ("\"lowered\"", "no unique index on exactly these columns"),
-        ("\"a\"", "(id))"),
+        ("\"a\"", "(a, b) and 5 more)"),
         ("\"twice\"", "has collation NOCASE"),
         ("\"j\"", "key column t.j is JSON"),
         ("\"odd\"", "key column t.odd is GEOMETRY"),
