@@ -141,17 +141,19 @@ fn words(text: &str) -> Vec<&str> {
 }
 
 /// Breaks a line that is longer than `width` between its sentences or clauses. Whatever may have to be pasted stays
-/// whole: a single sentence, quoted text, and a series of SQL statements.
+/// whole: a single sentence, quoted text, a series of SQL statements, and a line that asks to run them.
 pub(crate) fn break_at_sentences(line: &str, width: usize) -> String {
-    if measure_text_width(line) <= width {
+    let is_sql = |text: &str| text.chars().take(2).all(|letter| letter.is_ascii_uppercase());
+    if measure_text_width(line) <= width
+        || ["Run: ", "run: "].iter().flat_map(|word| line.split(word).skip(1)).any(is_sql)
+    {
         return line.to_owned();
     }
 
     let (mut is_quoted, mut starts) = (false, vec![0]);
     for (index, next) in line.char_indices() {
         let (before, rest) = line.split_at(index);
-        let begins_statement = rest.chars().take(2).all(|letter| letter.is_ascii_uppercase());
-        let begins_clause = (before.ends_with("; ") && !begins_statement) || rest.starts_with("(if ");
+        let begins_clause = (before.ends_with("; ") && !is_sql(rest)) || rest.starts_with("(if ");
         if !is_quoted && (before.ends_with(". ") || begins_clause) {
             starts.push(index);
         }
@@ -193,9 +195,10 @@ mod tests {
     #[test]
     fn the_statements_of_a_long_line_stay_together() {
         let line = "it lacks two policies; add them. Run: CREATE POLICY a; CREATE POLICY b;";
+        assert_eq!(break_at_sentences(line, 25), line);
         assert_eq!(
-            break_at_sentences(line, 25),
-            "it lacks two policies;\n    add them.\n    Run: CREATE POLICY a; CREATE POLICY b;"
+            break_at_sentences(&line.replace("Run", "Use"), 25),
+            "it lacks two policies;\n    add them.\n    Use: CREATE POLICY a; CREATE POLICY b;"
         );
     }
 
