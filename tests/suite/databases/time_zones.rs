@@ -154,7 +154,8 @@ async fn check_and_init_name_the_zone_of_the_database<P: TestDatabaseServer>() {
     }
     let option = format!("session_time_zone = \"{zone}\"");
     produce(&pipeline, [json!({ "id": 1 })]).await;
-    pipeline.cli("check").await.assert_failure(3, &format!("would be shifted. Set {option}"));
+    pipeline.cli("check").await.assert_failure(3, "would be shifted.");
+    pipeline.cli("check").await.assert_failure(3, &format!("Set {option}"));
     pipeline.cli("check").await.assert_failure(3, "times that are computed for trigger logs");
     pipeline.cli("run --until-end").await.assert_failure(4, "rows get the same times");
 

@@ -20,7 +20,7 @@ async fn records_without_rows_are_reported_until_they_are_skipped() {
         "is missing, so nothing reads \"calls\"",
         "is null in a sampled record, so that record writes nothing",
     ];
-    pipeline.expect("check", true, &findings).await;
+    pipeline.expect("check", false, &findings).await;
 
     pipeline.expect("run --until-end", false, &["stopped"]).await;
     assert_eq!(pipeline.views("home"), 1);
