@@ -207,6 +207,6 @@ async fn neither_the_log_nor_a_replay_advises_the_policy_that_is_set() {
     let log = pipeline.cli("run --until-end").await.err;
     let report = pipeline.cli("dead-letters replay").await.out;
     for text in [log, report] {
-        assert!(text.contains("correct such records") && !text.contains("on_bad_record"), "{text}");
+        assert!(text.contains("If such values are valid") && !text.contains("on_bad_record"), "{text}");
     }
 }

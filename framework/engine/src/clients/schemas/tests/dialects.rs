@@ -126,8 +126,8 @@ async fn a_schema_with_a_rule_that_transforms_on_reading_is_refused_by_the_name_
         settings.ignore_rules = vec![ignored.to_owned()];
         let refusal = seven(&Schemas::registry(settings).unwrap(), "t").await.unwrap().err();
         assert_eq!(refusal.is_some(), is_refused, "{rules}");
-        let is_complete =
-            |why: String| why.starts_with("invalid_record") && why.contains("ignore_rules = [\"pii\"]");
+        let line = format!("ignore_rules = [{ignored:?}, \"pii\"]");
+        let is_complete = |why: String| why.starts_with("invalid_record") && why.contains(&line);
         assert!(refusal.is_none_or(is_complete), "{rules}");
     }
 }
