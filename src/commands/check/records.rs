@@ -95,8 +95,8 @@ pub(super) async fn ids_shared_by_topics(
     let shared = dedupe.unlike_copies(&samples.concat()).saturating_sub(within_topics);
     let warning = format!(
         "{shared} sampled records have the id of a different record in another topic, and would be dropped. \
-         If each topic has its own ids, add \"topic\" to dedupe, as in dedupe = [\"topic\", \"header:id\"], \
-         with which an event that is in two topics is written twice"
+         If each topic has its own ids, add \"topic\" to the list in dedupe, with which an event that is in \
+         two topics is written twice"
     );
     (shared > 0).then(|| CheckFinding::warning("dedupe", &sink.name, warning))
 }
