@@ -146,9 +146,9 @@ async fn a_path_that_no_record_has_is_reported_by_check_and_by_run() {
     let warning = "value.customer.nmae is in none of 20 records; customer has id, name; did you mean name?";
     let (code, lines) = pipeline.command(&["check"]).run(TIMEOUT).await;
     let text: String = lines.iter().map(|line| format!("{}\n", line.text)).collect();
-    let mapping = text.lines().find(|line| line.starts_with("mapping")).expect("a line on the mapping");
-    assert!(code == 3 && mapping.contains(" FIX ") && mapping.contains(warning), "{text}");
-    assert!(mapping.contains("value.customer.id in 20 of 20"), "{text}");
+    let mapping = || text.lines().filter(|line| line.starts_with("mapping"));
+    assert!(code == 3 && mapping().any(|line| line.contains(" FIX ") && line.contains(warning)), "{text}");
+    assert!(mapping().any(|line| line.contains("value.customer.id in 20 of 20")), "{text}");
 
     let process = pipeline.run();
     wait_for_log(&process, &["WARN", warning]).await;

@@ -29,6 +29,12 @@ fn is_within(path: &str, above: &str) -> bool {
     path.strip_prefix(above).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
+/// Returns the outermost field that holds a leaf and lies outside the rows. The entry `value.*` names it.
+fn field_beside_rows(leaf: &str) -> Option<&str> {
+    let mut paths = leaf.match_indices('.').map(|(end, _)| &leaf[..end]).chain([leaf]);
+    paths.find(|path| !is_within(ROWS, path) && !is_within(path, ROWS))
+}
+
 /// Returns the value of a leaf, which occurs nowhere else.
 fn marker(path: &str) -> String {
     format!("<{path}>")
@@ -82,7 +88,10 @@ impl Mapping {
 
     /// Returns the entries of `exclude` that cover a leaf, without their root.
     fn exclusions_of<'m>(&'m self, leaf: &'m str) -> impl Iterator<Item = &'m str> {
-        self.excluded.iter().map(|entry| &entry["value.".len()..]).filter(move |entry| is_within(leaf, entry))
+        let entries = self.excluded.iter().map(|entry| &entry["value.".len()..]);
+        let paths =
+            entries.filter_map(|entry| if entry == "*" { field_beside_rows(leaf) } else { Some(entry) });
+        paths.filter(move |path| is_within(leaf, path))
     }
 
     /// Returns whether a column must store a leaf. A path to or below an excluded field still reads it.
