@@ -11,11 +11,11 @@ fn routes(count: usize) -> String {
     format!("table = [{}]", Vec::from_iter((0..count).map(route)).join(", "))
 }
 
-/// Waits until `status` shows a text, and checks the length of its lines.
+/// Waits until `status` shows a text, and checks the length of its lines. SQL to run stays on one line.
 async fn status_with(pipeline: &TestPipeline<Sqlite>, expected: &str) -> String {
     let status = async || pipeline.cli("status").await.out;
     let text = eventually_within(TIMEOUT, status, |text| text.contains(expected)).await;
-    assert!(text.lines().all(|line| line.chars().count() <= 400), "{text}");
+    assert!(text.lines().all(|line| line.chars().count() <= 400 || line.contains("ALTER TABLE")), "{text}");
     text
 }
 
