@@ -11,7 +11,7 @@ use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::projection::{UnmappedFieldPart, UnmappedFields};
 use super::source::ColumnSource;
 use crate::config::FieldPath;
-use crate::config::exclusions::{Exclusion, Exclusions, Root, without_positions};
+use crate::config::exclusions::{AROUND_ROWS, Exclusion, Exclusions, Root, without_positions};
 use crate::config::quoting::{extended_list, toml_key};
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
@@ -59,7 +59,11 @@ impl<T: Table> Mapping<T> {
             if let Some(why) = self.refusal_to_cut(index, is_whole, kept, &excluded) {
                 return Err(mistake(why));
             }
-            self.cuts.push((index, excluded));
+
+            // A column with a path to a field beside the rows reads that field, so `value.*` must not empty it.
+            let around = excluded.only(AROUND_ROWS, &[Root::Value]);
+            let holds_rows = places.iter().any(|(root, path)| around.at(*root, path).is_above);
+            self.cuts.push((index, if holds_rows { excluded } else { excluded.without(&around.entries) }));
         }
         Ok(())
     }

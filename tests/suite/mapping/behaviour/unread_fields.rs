@@ -7,6 +7,7 @@ cases!(
     unmapped_rest_of_the_key_counts_as_an_unknown_field,
     field_that_nothing_reads_needs_a_decision,
     field_beside_or_instead_of_the_rows_needs_a_decision,
+    excluding_everything_beside_the_rows_does_not_empty_a_column,
     rest_of_a_row_is_stored_by_a_column_for_the_whole_array,
     object_that_a_column_reads_is_unread_if_the_rows_are_missing,
     nulls_metadata_deletes_and_skips_have_nothing_to_read,
@@ -122,6 +123,19 @@ fn field_beside_or_instead_of_the_rows_needs_a_decision() -> Case {
     .rows("SELECT n FROM advised", ["1"])
     .rows("SELECT n FROM around", ["1"])
     .rows("SELECT n FROM lax", ["1"])
+}
+
+fn excluding_everything_beside_the_rows_does_not_empty_a_column() -> Case {
+    Case::variants(
+        "CREATE TABLE t (n integer, buyer text)",
+        &[(
+            "t",
+            "{ rows = 'value.lines', columns.buyer = { from = 'value.buyer', as = 'json-text' }, \
+             exclude = ['value.buyer.card', 'value.*'] }",
+        )],
+        &[v(r#"{"total":9,"buyer":{"name":"Zoe","card":"4111"},"lines":[{"n":1}]}"#)],
+    )
+    .rows("SELECT n, buyer FROM t", [r#"1|{"name":"Zoe"}"#])
 }
 
 fn rest_of_a_row_is_stored_by_a_column_for_the_whole_array() -> Case {
