@@ -119,9 +119,9 @@ pub(crate) enum CliCommand {
     /// Check the connections, permissions, tables and mappings
     ///
     /// Performs the same checks as the start of `run`, but changes nothing. Each result is marked ok, WARN or
-    /// FIX. If any result is FIX, there is a problem that you must correct, and the exit code is 3. It maps about
-    /// 10,000 records of each topic, and lists each cause of a bad record once. If the waiting records need a
-    /// table, a column or a wider type, the SQL for that follows the results.
+    /// FIX. If any result is FIX, there is a problem that you must correct, and the exit code is 3. It maps
+    /// about 10,000 records of each topic, and lists each cause of a bad record once. If the waiting records
+    /// need a table, a column or a wider type, the SQL for that follows the results.
     #[command(after_help = examples(&["check", "check --ddl orders > orders.sql", "check --promote customer.email"]))]
     Check(crate::commands::check::CheckArgs),
 

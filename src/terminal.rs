@@ -140,8 +140,8 @@ fn words(text: &str) -> Vec<&str> {
     words
 }
 
-/// Breaks a line that is longer than `width` between its sentences or clauses. Whatever may have to be pasted stays
-/// whole: a single sentence, quoted text, a series of SQL statements, and a line that asks to run them.
+/// Breaks a line that is longer than `width` between its sentences or clauses. Whatever may have to be pasted
+/// stays whole: a single sentence, quoted text, a series of SQL statements, and a line that asks to run them.
 pub(crate) fn break_at_sentences(line: &str, width: usize) -> String {
     let is_sql = |text: &str| text.chars().take(2).all(|letter| letter.is_ascii_uppercase());
     if measure_text_width(line) <= width

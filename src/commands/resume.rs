@@ -41,8 +41,8 @@ pub(crate) struct ResumeArgs {
     until: Option<DeadLetterRangeEnd>,
 
     /// Continue although Kafka may have purged tombstones, Redis has evicted keys, or Redis has loaded data that
-    /// may not match the offsets. This repairs nothing and ends no pause. Loaded data is accepted for all sinks that
-    /// keep their offsets in the same keys
+    /// may not match the offsets. This repairs nothing and ends no pause. Loaded data is accepted for all
+    /// sinks that keep their offsets in the same keys
     #[arg(long, requires = "reason", conflicts_with = "dead_letter")]
     accept_damage: bool,
 

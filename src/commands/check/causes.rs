@@ -1,7 +1,8 @@
 //! Groups the bad records of a topic by their cause, so that `check` reports each cause once.
 //!
-//! A cause fails the check if a waiting record would stop its partition, and a decision or the printed SQL removes
-//! it. Any other cause may be a stray record, and fails the check only if a partition cannot write anything.
+//! A cause fails the check if a waiting record would stop its partition, and a decision or the printed SQL
+//! removes it. Any other cause may be a stray record, and fails the check only if a partition cannot write
+//! anything.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -15,7 +16,7 @@ use super::report::CheckFinding;
 use crate::commands::shared::sample::TopicSample;
 use crate::output::counted;
 
-/// The number of fields without a column that are told apart in one table. Producers can invent any number.
+/// The most fields without a column that are counted separately for one table. Records can have any number.
 const FIELDS_MAX: usize = 20;
 
 /// What the records of one cause have in common.
@@ -149,8 +150,8 @@ impl TopicCauses {
         })
     }
 
-    /// Returns a finding for each cause, beginning with those that fail the check. If the mapping fits no record,
-    /// `all_fail` is set.
+    /// Returns a finding for each cause, beginning with those that fail the check. If the mapping fits no
+    /// record, `all_fail` is set.
     pub(super) fn findings(mut self, sink: &SinkSection, topic: &str, all_fail: bool) -> Vec<CheckFinding> {
         self.causes.sort_by_key(|cause| (!cause.fails(), !cause.stops));
         let finding = |cause: &Cause| {

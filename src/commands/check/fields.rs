@@ -116,7 +116,8 @@ fn describe(
     promoted: &mut PromotedFields,
     report: &mut CheckReport,
 ) {
-    // Each name is a possible argument of `--promote`, so all are listed. A long line is broken at the semicolons.
+    // Each name is a possible argument of `--promote`, so all are listed. A long line is broken at the
+    // semicolons.
     let names = Vec::from_iter(survey.names().chunks(10).map(|names| names.join(", "))).join("; ");
     let column = survey.column();
     if !names.is_empty() {

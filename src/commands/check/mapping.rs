@@ -179,7 +179,8 @@ impl MappingCheck<'_> {
         let fails = |remark: &Diagnostic| match remark.code {
             // A path that no record has is usually misspelled.
             "missing_path" => true,
-            // A filter that selects rare records can match none of a sample, which must not block a working sink.
+            // A filter that selects rare records can match none of a sample, which must not block a working
+            // sink.
             "unmatched_mapping" => !causes.has_written_record && !sample.has_stored_offsets(),
             UNDECIDED_DELETES => sink.on_bad_record != OnBadRecord::DeadLetter,
             _ => false,

@@ -11,7 +11,8 @@ use crate::commands::shared::cluster;
 use crate::commands::shared::sample::{SAMPLED, TopicSample};
 use crate::exit::CliError;
 
-/// Reads all records of a topic that the check of its mapping judges. Returns `None` if the topic does not exist.
+/// Reads all records of a topic that the check of its mapping judges. Returns `None` if the topic does not
+/// exist.
 pub(super) async fn read_window(
     context: &CommandContext,
     sink: &SinkSection,

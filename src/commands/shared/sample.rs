@@ -32,8 +32,8 @@ const SKIPS_MAX: usize = 1000;
 const WINDOW_RECORDS_MAX: usize = 10_000;
 const WINDOW_BYTES_MAX: usize = 32 << 20;
 
-/// The records that a sink will read next, and the newest records of the topic. `check` adds further records, and
-/// calls them all the *window*.
+/// The records that a sink will read next, and the newest records of the topic. `check` adds further records,
+/// and calls them all the *window*.
 #[derive(Default)]
 pub(crate) struct TopicSample {
     next: Vec<Part>,

@@ -147,8 +147,8 @@ impl ColumnConverter {
         numbers.get(value.as_text().filter(|_| wants_number)?).copied()
     }
 
-    /// Converts a value whose schema declares an unsigned 64-bit integer. Debezium sends one of 2^63 or more as a
-    /// negative number, which `as = "number"` keeps.
+    /// Converts a value whose schema declares an unsigned 64-bit integer. Debezium sends one of 2^63 or more
+    /// as a negative number, which `as = "number"` keeps.
     fn unsigned<'b>(&self, value: Value<'b>) -> ConversionResult<'b> {
         match value.as_i64() {
             Some(..0) if self.is_signed_column && self.conversion.is_none() => {

@@ -134,8 +134,8 @@ impl<T: Table> RowStep<'_, '_, T> {
         bad
     }
 
-    /// Adds to an error what `check` does not print with its SQL: the decision about a new column, and the advice
-    /// for a key that cannot be decoded.
+    /// Adds to an error what `check` does not print with its SQL: the decision about a new column, and the
+    /// advice for a key that cannot be decoded.
     pub(crate) fn complete_cause(&self, bad: &mut BadRecord) {
         self.ask_about_new_columns(bad);
 

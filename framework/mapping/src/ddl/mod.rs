@@ -86,7 +86,8 @@ impl<T: Table> TopicMappings<T> {
     }
 
     /// Returns the first DDL statement that the records of one topic need and that is not refused, with the
-    /// index of its record and the resulting mappings. `filled` collects the copies that earlier records write to.
+    /// index of its record and the resulting mappings. `filled` collects the copies that earlier records
+    /// write to.
     fn next_alteration(
         &self,
         records: &[Record<'_>],

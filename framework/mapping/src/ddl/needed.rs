@@ -62,7 +62,8 @@ pub trait DdlPlan: Send + Sync {
     /// letters to a sink that already saves them.
     fn statements(&self, saves_dead_letters: bool) -> Vec<String>;
 
-    /// Returns whether one of the statements, or a decision about one, removes this problem of a record that the plan covers.
+    /// Returns whether one of the statements, or a decision about one, removes this problem of a record that
+    /// the plan covers.
     fn removes(&self, problem: &BadRecord) -> bool;
 
     /// Judges records as if the missing tables and columns had been added. Returns `None` if a mapping would

@@ -151,8 +151,8 @@ impl<T: Table> Mapping<T> {
         is_marked && !has_as && !has_round
     }
 
-    /// Returns whether a list of guesses has the name of a column. A name that no filled column has, as after a rename,
-    /// stands for the field after which `init` has named the column.
+    /// Returns whether a list of guesses has the name of a column. A name that no filled column has, as after
+    /// a rename, stands for the field after which `init` has named the column.
     fn is_listed(&self, column: usize, guesses: &[String]) -> bool {
         let columns = self.table.columns();
         let field = |source: &ColumnSource| match source {

@@ -35,7 +35,7 @@ impl<T: Table> Mapping<T> {
         let words = dialect.tokens(&sql.value).filter(|token| matches!(token.kind, SqlTokenKind::Word));
         let words = Vec::from_iter(words.map(|token| token.text.to_uppercase()));
 
-        words.first().is_some_and(|verb| verb == "INSERT")
+        words.first().is_some_and(|keyword| keyword == "INSERT")
             && !words.iter().any(|word| word == "UPDATE")
             && !words.windows(2).any(|pair| pair == ["OR", "REPLACE"])
     }

@@ -115,8 +115,8 @@ impl Projection {
             && elements(raw).is_ok_and(|all| all.iter().enumerate().all(is_read))
     }
 
-    /// Returns what is not read of a value. Null leaves nothing. An array is left whole unless all of it is read,
-    /// so that its elements keep their positions. Any other value without fields is left whole.
+    /// Returns what is not read of a value. Null leaves nothing. An array is left whole unless all of it is
+    /// read, so that its elements keep their positions. Any other value without fields is left whole.
     pub(crate) fn unmapped<'b>(&self, raw: &'b str) -> Result<Option<UnmappedFieldPart<'b>>, RecordError> {
         if *self == Self::All || value::is_null(raw) || self.reads_all_elements(raw) {
             return Ok(None);

@@ -1,8 +1,9 @@
 //! Converts a header, a whole key or a whole value for a binary column, which stores its bytes unless the option
 //! `as` decodes them.
 //!
-//! Invariant: a key column gets decoded bytes only if it cannot hold undecoded ones, or if the user has confirmed
-//! that it has none. Released versions have stored them undecoded, so one key could otherwise get two rows.
+//! Invariant: a key column gets decoded bytes only if it cannot hold undecoded ones, or if the user has
+//! confirmed that it has none. Released versions have stored them undecoded, so one key could otherwise get
+//! two rows.
 
 use oncesink_engine::internal::Decision;
 use uuid::fmt::Hyphenated;

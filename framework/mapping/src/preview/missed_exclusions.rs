@@ -1,5 +1,5 @@
-//! Finds the bare entries of `exclude` that match no sampled field, while a stored field has their name in another
-//! case or at a deeper level.
+//! Finds the bare entries of `exclude` that match no sampled field, while a stored field has their name in
+//! another case or at a deeper level.
 //!
 //! Invariant: a single field that an entry matches clears that entry for the whole sample, because an optional
 //! `id` beside `customer.id` is ordinary.

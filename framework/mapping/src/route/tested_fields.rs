@@ -32,8 +32,8 @@ impl<T: Table> TopicRoutes<T> {
         Some(CsvFields { format, texts: tested.filter(is_text).collect() })
     }
 
-    /// Finds the columns of the fields whose presence deletes or skips, or fails a `when`. Sets `typed_marks`, and the
-    /// `placeholder_columns` of each mapping.
+    /// Finds the columns of the fields whose presence deletes or skips, or fails a `when`. Sets
+    /// `typed_marks`, and the `placeholder_columns` of each mapping.
     pub(super) fn find_columns_of_marks(&mut self) {
         let arena = RecordArena::default();
         let is_typed = |place: &&FieldPath| {

@@ -77,7 +77,8 @@ pub(crate) struct RowBuilder<'b> {
     pub(crate) arena: &'b RecordArena,
     /// Whether unmapped fields are accepted, whatever the option `unknown_fields` says. The caller sets this.
     pub(crate) accepts_unknown_fields: bool,
-    /// Whether the records were written earlier, when the table may have had fewer columns. The caller sets this.
+    /// Whether the records were written earlier, when the table may have had fewer columns. The caller sets
+    /// this.
     pub(crate) is_for_written_records: bool,
     /// Reads the rows that are nested in a value.
     nested_rows: ObjectReader<'b>,

@@ -263,8 +263,8 @@ impl<'b> SampledField<'b> {
         self.values.iter().filter(|node| node.raw != "null" && !is_unavailable(node.raw))
     }
 
-    /// Returns the values without their quotes, if they are all numbers without a schema and some have no quotes.
-    /// A code such as `"007"` is no number.
+    /// Returns the values without their quotes, if they are all numbers without a schema and some have no
+    /// quotes. A code such as `"007"` is no number.
     pub(super) fn numbers(&self) -> Option<Vec<&'b str>> {
         let number =
             |node: &JsonNode<'b>| match node.raw.strip_prefix('"').and_then(|raw| raw.strip_suffix('"')) {

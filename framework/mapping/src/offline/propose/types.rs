@@ -1,8 +1,8 @@
 //! Chooses the type of a column from a sample, for both `init` and `preview --ddl`.
 //!
 //! Invariant: a field gets the type that `create` gives it, unless its schemas disagree or a sampled value
-//! does not fit. Otherwise the type holds each value whole, except for characters that text cannot hold. A string
-//! becomes a number only beside numbers. A number becomes a float only if a schema says so, or if
+//! does not fit. Otherwise the type holds each value whole, except for characters that text cannot hold. A
+//! string becomes a number only beside numbers. A number becomes a float only if a schema says so, or if
 //! `guessed_numbers` guards its column.
 
 use std::collections::HashSet;
