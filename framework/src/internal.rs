@@ -2,8 +2,8 @@
 
 pub use oncesink_engine::internal::{
     Decision, DecisionAnswer, DecisionScope, DeliveryGuarantee, FailureCause, PartitionTail, TopicIdSupport,
-    command_hints, config, custom_sink, entries, host_name, http, id_paths, kafka, letters, manual, metrics,
-    names, observer, read_text, refuse_swapped, rehearse, relay, schemas, sink, store, tables,
+    command_hints, config, custom_sink, entries, host_name, http, id_paths, kafka, letters, manual, members,
+    metrics, names, observer, read_text, refuse_swapped, rehearse, relay, schemas, sink, store, tables,
     unknown_fields,
 };
 #[cfg(feature = "mysql")]

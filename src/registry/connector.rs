@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicU64;
 use async_trait::async_trait;
 use oncesink::config::{ConfigError, Environment, KafkaSection, SinkKind, SinkSection};
 use oncesink::internal::StoreSource;
+use oncesink::internal::members::TableRequest;
 use oncesink::internal::observer::{OffsetsSnapshot, StoreObserver};
 use oncesink::internal::store::SessionSharing;
 use oncesink::internal::store::StoredSinkName;
@@ -14,11 +15,13 @@ use oncesink::internal::store::events::{TableAccess, TableKeys};
 use oncesink::internal::tables::{check_keys, table_diagnostics};
 use oncesink::letters::{self, AcceptedRisks, DeadLetterFilter, RecordReadSettings, ReplayReport};
 use oncesink::plan::Diagnostic;
+use oncesink::position::StartPolicy;
 use oncesink::store::operator_rules::CommandError;
 use oncesink::{
     ConfigSource, Failure, OperableStore, Record, Sink, SinkError, SinkSettings, SinkTask, StartupCheckReport,
 };
 
+use super::members::{membership, with_members, with_tables};
 use super::preview::{SampledRecords, TopicJudgement, TopicPreview, judged, previewed};
 use super::store::{AnyStore, StoreAdapter};
 
@@ -137,6 +140,15 @@ pub(crate) trait AnyConnector: Send + Sync {
     /// Returns whether it is certain that every target of a topic is empty.
     async fn is_known_empty(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError>;
 
+    /// Returns those of some tables that a pattern of the topic can name.
+    async fn tables_of_patterns(
+        &self,
+        sink: &SinkSection,
+        topic: &str,
+        tables: Vec<String>,
+        who: &str,
+    ) -> Result<Vec<String>, SinkError>;
+
     /// Returns what the sink would write for sample records of a topic, without writing anything.
     async fn preview(
         &self,
@@ -172,8 +184,27 @@ impl<S: OperableStore, K: Sink<S>> TypedConnector<S, K> {
         self.config.clone().unwrap_or_else(|| Arc::new(parse))
     }
 
-    /// Opens the sink for these topics in a new transaction, which the caller must roll back.
+    /// Opens the sink for these topics, with the members of its patterns. The caller must roll the transaction
+    /// back.
     async fn open(
+        &self,
+        sink: &SinkSection,
+        topics: &[String],
+        who: &str,
+    ) -> Result<(S, S::Tx, K), SinkError> {
+        let (store, tx, opened) = self.open_configured(sink, topics, who).await?;
+        if !topics.iter().any(|topic| opened.built_in().has_table_pattern(topic)) {
+            return Ok((store, tx, opened));
+        }
+
+        store.rollback(tx).await;
+        let opened = with_members(&store, opened, topics).await?;
+        let tx = store.begin(store.connect().await?, K::STATEMENTS).await?;
+        Ok((store, tx, opened))
+    }
+
+    /// Like [`Self::open`], but opens no table of a pattern.
+    async fn open_configured(
         &self,
         sink: &SinkSection,
         topics: &[String],
@@ -192,10 +223,30 @@ impl<S: OperableStore, K: Sink<S>> TypedConnector<S, K> {
         }
     }
 
-    /// Opens the sink for one topic, and ends its transaction.
-    async fn open_for_samples(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<K, SinkError> {
-        let (store, tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
+    /// Opens the sink for some records of one topic, and ends its transaction. Without records, a pattern gets its
+    /// members.
+    async fn open_for_samples(
+        &self,
+        sink: &SinkSection,
+        topic: &str,
+        records: &[Record<'_>],
+        who: &str,
+    ) -> Result<K, SinkError> {
+        let (store, tx, mut opened) = self.open_configured(sink, &[topic.to_owned()], who).await?;
         store.rollback(tx).await;
+
+        if opened.built_in().has_table_pattern(topic) {
+            let request = TableRequest {
+                named: sink.schemas.answer(records, || opened.built_in().named_tables(records)).await?,
+                opens_members: records.is_empty(),
+                membership: membership(&store).await?,
+                accepts_rows: sink.into_rows
+                    || sink.start == StartPolicy::Latest
+                    || sink.start_group.is_some(),
+                ..TableRequest::default()
+            };
+            opened = with_tables(&store, &opened, &request).await?;
+        }
 
         // A changed key affects which records are bad. The startup checks report a failure of this call.
         let _ = check_keys(&store, opened.built_in(), &BTreeSet::from([topic.to_owned()])).await;
@@ -396,6 +447,20 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         answer
     }
 
+    async fn tables_of_patterns(
+        &self,
+        sink: &SinkSection,
+        topic: &str,
+        mut tables: Vec<String>,
+        who: &str,
+    ) -> Result<Vec<String>, SinkError> {
+        let (store, tx, opened) = self.open_configured(sink, &[topic.to_owned()], who).await?;
+        store.rollback(tx).await;
+
+        tables.retain(|table| opened.built_in().can_name_table(topic, table));
+        Ok(tables)
+    }
+
     async fn preview(
         &self,
         sink: &SinkSection,
@@ -403,7 +468,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         topic: &str,
         sampled: &SampledRecords<'_>,
     ) -> Result<TopicPreview, SinkError> {
-        let opened = self.open_for_samples(sink, topic, who).await?;
+        let opened = self.open_for_samples(sink, topic, &sampled.records, who).await?;
         sink.schemas.answer(&sampled.records, || previewed::<S, K>(&opened, sink, topic, sampled)).await?
     }
 
@@ -414,7 +479,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         topic: &str,
         records: &[Record<'_>],
     ) -> Result<TopicJudgement, SinkError> {
-        let opened = self.open_for_samples(sink, topic, who).await?;
+        let opened = self.open_for_samples(sink, topic, records, who).await?;
         sink.schemas.answer(records, || judged::<S, K>(&opened, sink, topic, records)).await?
     }
 }

@@ -32,6 +32,7 @@ pub(crate) struct RegistryEntry {
     pub(super) table_creator: Option<Box<dyn TableCreator>>,
     /// Reads the tables that exist, for `init` and for the DDL that `check` prints.
     pub(super) table_reader: Option<TableReader>,
+    pub(super) named_table_reader: Option<tables::NamedTableReader>,
     pub(super) field_reader: Option<tables::FieldReader>,
     pub(crate) verifier: Option<Verifier>,
     pub(super) row_deleter: Option<Box<dyn RowDeleter>>,
@@ -50,6 +51,7 @@ impl RegistryEntry {
             offline: None,
             table_creator: None,
             table_reader: None,
+            named_table_reader: None,
             field_reader: None,
             verifier: None,
             row_deleter: None,
@@ -80,6 +82,9 @@ impl RegistryEntry {
             offline: Some(offline),
             table_creator: Some(Box::new(SqlTableCreator::<D::Store>(PhantomData))),
             table_reader: Some(|sink, topics| Box::pin(tables::read_tables::<D>(sink, topics))),
+            named_table_reader: Some(|sink, plan, named| {
+                Box::pin(tables::read_tables_of_records::<D>(sink, plan, named))
+            }),
             field_reader: Some(|sink, survey| Box::pin(tables::read_fields::<D>(sink, survey))),
             verifier: Some(|context, sink, arguments| {
                 Box::pin(verify::verify_tables::<D>(context, sink, arguments))
@@ -110,6 +115,7 @@ impl RegistryEntry {
         self.verifier = bundled.verifier.filter(|_| is_same_sink);
         self.field_reader = bundled.field_reader.filter(|_| is_same_sink);
         self.table_reader = bundled.table_reader.filter(|_| is_same_sink);
+        self.named_table_reader = bundled.named_table_reader.filter(|_| is_same_sink);
         self.validator = bundled.validator.filter(|_| is_same_sink);
         self.offline = bundled.offline;
         self.table_creator = bundled.table_creator;

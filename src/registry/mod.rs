@@ -3,6 +3,7 @@
 
 mod connector;
 mod entry;
+pub(crate) mod members;
 mod preview;
 mod relay;
 mod store;

@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use futures_util::future::LocalBoxFuture;
 use oncesink::config::{SinkKind, SinkSection};
+use oncesink::internal::members::NamedTable;
 use oncesink::internal::offline::{
-    DdlPlan, DeclaredTable, DryRun, FieldSurvey, OfflineConnector, read_ddl_plan,
+    DdlPlan, DeclaredTable, DryRun, FieldSurvey, OfflineConnector, read_ddl_plan, read_named_tables,
 };
 use oncesink::internal::verify::{RowVisitor, VerifiableDatabase};
 use oncesink::plan::ConfiguredTableMappings;
@@ -13,6 +14,7 @@ use oncesink::store::Store;
 use oncesink::{Failure, OperableStore, Record, SinkError, Statements};
 
 use super::ConnectorRegistry;
+use super::members::membership;
 use crate::commands::init::create::TableCreator;
 use crate::exit::CliError;
 
@@ -31,6 +33,30 @@ where
     let plan = read_ddl_plan::<D>(config, topics, &mut tx).await;
     store.rollback(tx).await;
     plan
+}
+
+pub(super) type NamedTableReader = for<'s> fn(
+    &'s SinkSection,
+    &'s mut dyn DdlPlan,
+    &'s [NamedTable],
+) -> LocalBoxFuture<'s, Result<(), SinkError>>;
+
+/// Adds the tables that the records of one topic name to a plan.
+pub(super) async fn read_tables_of_records<D>(
+    sink: &SinkSection,
+    plan: &mut dyn DdlPlan,
+    named: &[NamedTable],
+) -> Result<(), SinkError>
+where
+    D: VerifiableDatabase<Store: OperableStore>,
+{
+    let store = D::Store::of(sink, &sink.group, &crate::commands::operator_name())?;
+    let tables_in_use = membership(&store).await?.in_use.len();
+
+    let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
+    let read = read_named_tables::<D>(plan, named, tables_in_use, &mut tx).await;
+    store.rollback(tx).await;
+    read
 }
 
 pub(super) type FieldReader =
@@ -65,6 +91,21 @@ impl ConnectorRegistry {
     /// Reads the tables of some topics. Returns `None` unless the sink is a bundled sink for SQL tables.
     pub(crate) async fn ddl_plan(&self, sink: &SinkSection, topics: &[Arc<str>]) -> Option<PlanResult> {
         Some(self.sink_entry(sink)?.table_reader?(sink, topics).await)
+    }
+
+    /// Adds the tables that some records of a topic name to the result of [`Self::ddl_plan`].
+    pub(crate) async fn add_named_tables(
+        &self,
+        sink: &SinkSection,
+        plan: &mut dyn DdlPlan,
+        topic: &str,
+        records: &[Record<'_>],
+    ) -> Result<(), SinkError> {
+        let named = sink.schemas.answer(records, || plan.named_tables(topic, records)).await?;
+        match self.sink_entry(sink).and_then(|entry| entry.named_table_reader) {
+            Some(reader) if !named.is_empty() => reader(sink, plan, &named).await,
+            _ => Ok(()),
+        }
     }
 
     /// Returns the descriptions of the connectors that write to SQL tables.

@@ -65,6 +65,10 @@ impl Database for Mysql {
         Ok(catalog::free_table_name(tx, name).await?)
     }
 
+    async fn find_tables(tx: &mut Tx, names: &[TableName]) -> Result<Vec<sink::FoundTable>, SinkError> {
+        Ok(catalog::find_tables(tx, names).await?)
+    }
+
     async fn requires_primary_key(tx: &mut Tx) -> Result<bool, SinkError> {
         Ok(store::requires_primary_key(tx).await?)
     }
@@ -85,6 +89,13 @@ impl Database for Mysql {
             tx.names.offsets
         );
         Ok(sqlx::query_as(AssertSqlSafe(all)).persistent(false).fetch_all(tx.sql()).await?)
+    }
+
+    async fn member_events(tx: &mut Tx) -> Result<Vec<sink::MemberEvent>, SinkError> {
+        let query = sink::member_events_query(&tx.names.offsets, &tx.names.events, |column| {
+            format!("CONVERT({column} USING utf8mb4)")
+        });
+        Ok(sqlx::query_as(AssertSqlSafe(query)).persistent(false).fetch_all(tx.sql()).await?)
     }
 
     fn truncates(plan: &BatchChanges) -> Vec<(&Table, RecordPosition)> {

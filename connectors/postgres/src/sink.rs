@@ -81,6 +81,18 @@ impl Database for Postgres {
         Ok(catalog::free_table_name(tx, name).await?)
     }
 
+    async fn find_tables(tx: &mut Tx, names: &[TableName]) -> Result<Vec<sink::FoundTable>, SinkError> {
+        Ok(catalog::find_tables(tx, names).await?)
+    }
+
+    async fn set_savepoint(tx: &mut Tx) -> Result<(), SinkError> {
+        Ok(sqlx::raw_sql("SAVEPOINT oncesink_tables").execute(tx.sql()).await.map(drop)?)
+    }
+
+    async fn roll_back_to_savepoint(tx: &mut Tx) -> Result<(), SinkError> {
+        Ok(sqlx::raw_sql("ROLLBACK TO SAVEPOINT oncesink_tables").execute(tx.sql()).await.map(drop)?)
+    }
+
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
         // A custom statement is a user's code too.
         tx.stop_sharing_sessions();
@@ -97,6 +109,13 @@ impl Database for Postgres {
     async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {
         let query =
             format!("SELECT topic::text, partition_id, last_offset, sink FROM {}", tx.names().offsets);
+        Ok(sqlx::query_as(AssertSqlSafe(query)).persistent(false).fetch_all(tx.sql()).await?)
+    }
+
+    async fn member_events(tx: &mut Tx) -> Result<Vec<sink::MemberEvent>, SinkError> {
+        let query = sink::member_events_query(&tx.names().offsets, &tx.names().events, |column| {
+            format!("{column}::text")
+        });
         Ok(sqlx::query_as(AssertSqlSafe(query)).persistent(false).fetch_all(tx.sql()).await?)
     }
 

@@ -52,6 +52,10 @@ impl Database for Sqlite {
         Ok(catalog::free_table_name(tx, name).await?)
     }
 
+    async fn find_tables(tx: &mut Tx, names: &[TableName]) -> Result<Vec<sink::FoundTable>, SinkError> {
+        Ok(catalog::find_tables(tx, names).await?)
+    }
+
     async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {
         custom_sql::prepare(tx, statement).await
     }
@@ -59,6 +63,11 @@ impl Database for Sqlite {
     async fn feeds(tx: &mut Tx) -> Result<Vec<sink::StoredOffsetRow>, SinkError> {
         let all = format!("SELECT topic, partition_id, last_offset, sink FROM {}", tx.names.offsets);
         Ok(sqlx::query_as(AssertSqlSafe(all)).persistent(false).fetch_all(tx.sql()).await?)
+    }
+
+    async fn member_events(tx: &mut Tx) -> Result<Vec<sink::MemberEvent>, SinkError> {
+        let query = sink::member_events_query(&tx.names.offsets, &tx.names.events, str::to_owned);
+        Ok(sqlx::query_as(AssertSqlSafe(query)).persistent(false).fetch_all(tx.sql()).await?)
     }
 
     fn truncates(plan: &BatchChanges) -> Vec<(&Table, RecordPosition)> {

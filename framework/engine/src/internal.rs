@@ -154,6 +154,14 @@ pub mod store {
     }
 }
 
+pub mod members {
+    pub use crate::model::members::{
+        CREATED_MAX, JoiningTable, Membership, NamedTable, TableCreation, TableRequest, has_pattern,
+        read_membership, with_members,
+    };
+    pub use crate::runtime::writer::open_named_on;
+}
+
 pub mod tables {
     pub use crate::model::hazards::{CopiedTable, Hazard, HazardCondition, HazardousObject, TopicHazards};
     pub use crate::model::recorded_keys::{RecordedKeys, check_keys};

@@ -123,7 +123,7 @@ impl Selection {
                 ValueKind::Number => (Class::Decimal, false),
             };
         }
-        Ok(TableRoute::Write(Box::new(mapping)))
+        Ok(mapping.into())
     }
 
     /// Checks that the options fit the values.

@@ -95,7 +95,7 @@ impl<T: Table> TopicMappings<T> {
     /// Returns the columns that name the record of each row. Returns `None` unless both the partition and the
     /// offset are stored as numbers.
     pub fn origin(&self, topic: &str) -> Option<Origin> {
-        self.of(topic)?.origin()
+        self.of(topic).filter(|_| !self.has_table_pattern(topic))?.origin()
     }
 
     /// See [`FindRowsByOffset::tables_with_source_offsets`].

@@ -157,6 +157,7 @@ impl<S: Store> SimulatedOwner<S> {
             sink: None,
             took: PhaseDurations::default(),
             inbox: None,
+            accepts_rows: false,
             swaps: None,
             gaps: None,
         };

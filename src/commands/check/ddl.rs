@@ -11,6 +11,7 @@ use super::report::CheckFinding;
 use crate::commands::CommandContext;
 use crate::commands::shared::sample::TopicSample;
 use crate::output::counted;
+use crate::registry::ConnectorRegistry;
 
 /// The SQL that the user has to review and run in the database of one sink.
 #[derive(Debug, Serialize)]
@@ -21,6 +22,7 @@ pub(super) struct NeededDdl {
 
 /// Collects the statements for the topics of one sink.
 pub(super) struct DdlCheck<'c> {
+    registry: &'c ConnectorRegistry,
     sink: &'c SinkSection,
     pub(super) plan: Box<dyn DdlPlan>,
     examined_records: usize,
@@ -33,16 +35,17 @@ impl<'c> DdlCheck<'c> {
     /// Returns `None` if the sink has no SQL tables, or if they cannot be read, which the check of the target
     /// reports.
     pub(super) async fn begin(
-        context: &CommandContext,
+        context: &'c CommandContext,
         sink: &'c SinkSection,
         topics: &[Arc<str>],
     ) -> Option<Self> {
         let plan = context.registry.ddl_plan(sink, topics).await?.ok()?;
-        Some(Self::new(sink, plan))
+        Some(Self::new(context, sink, plan))
     }
 
-    pub(super) fn new(sink: &'c SinkSection, plan: Box<dyn DdlPlan>) -> Self {
-        Self { sink, plan, examined_records: 0, has_more_records: false, failures: Vec::new() }
+    pub(super) fn new(context: &'c CommandContext, sink: &'c SinkSection, plan: Box<dyn DdlPlan>) -> Self {
+        let registry = &context.registry;
+        Self { registry, sink, plan, examined_records: 0, has_more_records: false, failures: Vec::new() }
     }
 
     /// Returns the warnings about columns that the topic's records leave empty.
@@ -56,6 +59,9 @@ impl<'c> DdlCheck<'c> {
 
     async fn examine(&mut self, topic: &str, sample: &TopicSample) -> Result<Vec<Diagnostic>, String> {
         let records = sample.pending();
+        let added = self.registry.add_named_tables(self.sink, &mut *self.plan, topic, &records).await;
+        added.map_err(|error| error.to_string())?;
+
         let extend = || {
             let warnings = self.plan.unfilled_column_warnings(topic, &records);
             self.plan.with_records(topic, &records, sample.has_waiting()).map(|plan| (plan, warnings))

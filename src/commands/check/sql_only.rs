@@ -31,7 +31,7 @@ pub(super) async fn run(
             sink.name
         )));
     };
-    let mut ddl = DdlCheck::new(sink, plan.map_err(|error| failed(&error.to_string()))?);
+    let mut ddl = DdlCheck::new(context, sink, plan.map_err(|error| failed(&error.to_string()))?);
 
     // A promotion is planned for the tables as they are now.
     let mut promotions = Vec::new();

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use oncesink::config::SinkSection;
 use oncesink::internal::kafka::Monitor;
+use oncesink::internal::members::has_pattern;
 use oncesink::internal::offsets::undo::ResetOutcome;
 use oncesink::internal::store::{ResetGuards, StoredSinkName};
 use oncesink::position::StartPolicy;
@@ -46,6 +47,8 @@ pub(super) struct ResetPlan<'c> {
     overrides: Vec<Overrides>,
     /// With `--to stored`, the lines that describe the new names.
     renames: Vec<String>,
+    /// For each of `resets` whose new target has a pattern, the tables that its stored offsets list.
+    listed_tables: Vec<Vec<String>>,
 }
 
 impl<'c> ResetPlan<'c> {
@@ -78,6 +81,7 @@ impl<'c> ResetPlan<'c> {
             store,
             cluster_id,
             target,
+            listed_tables: resets.iter().map(|planned| listed_tables(&planned.topic, &stored)).collect(),
             resets,
             deletions: Vec::new(),
             overrides: Vec::new(),
@@ -186,6 +190,11 @@ impl<'c> ResetPlan<'c> {
         let mut report = ResetReport::new(sink, arguments);
 
         for (nth, (planned, overrides)) in self.resets.iter().zip(&self.overrides).enumerate() {
+            if !arguments.dry_run && !self.listed_tables[nth].is_empty() {
+                tables::keep_as_members(context, sink, &planned.place.topic, self.listed_tables[nth].clone())
+                    .await
+                    .map_err(|failed| report.with_progress(failed))?;
+            }
             if !arguments.dry_run && !arguments.delete_rows {
                 self.override_in_advance(planned, overrides)
                     .await
@@ -340,6 +349,15 @@ impl<'c> ResetPlan<'c> {
             reason: self.arguments.reason.as_deref().unwrap_or_default(),
         }
     }
+}
+
+fn listed_tables(topic: &TopicIdentity, stored: &StoredOffsets) -> Vec<String> {
+    let rows = stored.rows_of(&topic.name).filter(|_| has_pattern(&topic.target));
+    let tables =
+        rows.filter_map(|row| StoredSinkName::parse(row.sink.as_deref()?)).flat_map(StoredSinkName::tables);
+
+    let tables = BTreeSet::from_iter(tables.filter(|table| !has_pattern(table)));
+    tables.into_iter().map(str::to_owned).collect()
 }
 
 /// Describes how `--to stored` changes the sink and the table that the offsets of a topic belong to.

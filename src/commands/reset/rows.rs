@@ -20,6 +20,7 @@ use crate::arguments::ResetArgs;
 use crate::commands::{CommandContext, operator_name, store_result};
 use crate::exit::CliError;
 use crate::output::counted;
+use crate::registry::members::with_members;
 
 /// An opened sink, and the tables to which it writes one topic.
 type TracedSink = (Box<dyn FindRowsByOffset + Send>, Vec<TableWithSourceOffsets>);
@@ -104,10 +105,11 @@ async fn open_sink<S: OperableStore, K: Sink<S>>(
     let opened = K::open(config, &[topic.to_owned()], &mut tx).await;
     store.rollback(tx).await;
 
-    opened.map_err(|error| match error {
+    let opened = opened.map_err(|error| match error {
         SinkError::Failed(failure) => failure,
         bad => Failure::fatal(bad.to_string()),
-    })
+    })?;
+    with_members(store, opened, &[topic.to_owned()]).await
 }
 
 /// Returns how the rows of this sink are deleted.

@@ -284,6 +284,7 @@ impl Connector for Claimed {
             gate: Arc::default(),
             policy: OnBadRecord::DeadLetter,
             inbox: None,
+            accepts_rows: false,
             swaps: None,
             gaps: None,
             must_reopen_sink: reread,

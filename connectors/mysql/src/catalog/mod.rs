@@ -13,6 +13,7 @@ mod charset;
 pub(crate) mod declared;
 mod delete_action;
 mod kind;
+mod named_tables;
 mod nontransactional;
 mod objects;
 mod omissions;
@@ -38,6 +39,7 @@ pub(crate) use delete_action::{delete_action, grant_for_foreign_keys};
 #[cfg(feature = "testing")]
 pub(crate) use kind::{CatalogColumnType, NAMES};
 pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
+pub(crate) use named_tables::find_tables;
 pub(crate) use nontransactional::check_written_table;
 pub(crate) use objects::{disabled_actions, hidden_triggers, read_objects, wasted_ids};
 pub(crate) use procedures::committing_procedures;

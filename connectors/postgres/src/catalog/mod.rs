@@ -16,6 +16,7 @@ mod fingerprint;
 mod hidden_rows;
 mod identity;
 mod kind;
+mod named_tables;
 mod objects;
 mod obstacles;
 mod omission;
@@ -51,6 +52,7 @@ pub(crate) use identity::check_replica_identity;
 #[cfg(feature = "testing")]
 pub(crate) use kind::BUILT_IN;
 pub(crate) use kind::{IntervalBounds, IntervalField, NumericBounds, ScalarType};
+pub(crate) use named_tables::find_tables;
 pub(crate) use objects::{read_objects, refuse_deferrable_key};
 pub(crate) use obstacles::{ALLOWED_COMMANDS, add_missing_permissions};
 pub(crate) use omission::omissions;

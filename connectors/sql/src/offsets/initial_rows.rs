@@ -17,6 +17,21 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Counts the rows of a table, unless another process has begun to write the topic.
 pub(super) async fn record<S: SqlStore>(store: &S, topic: &str, table: &TargetTable) -> Result<(), Failure> {
+    let (mut transaction, event) = count(store, table).await?;
+
+    let started =
+        "SELECT topic FROM @topics@ WHERE consumer_group = $1 AND topic = $2 AND partition_count > 0";
+    if transaction.fetch(started, &[store.group().into(), topic.into()]).await?.is_empty() {
+        write_event(store, &mut transaction, &PauseScope::Topic(topic.into()).stored(), &event).await?;
+    }
+    store.finish(transaction).await
+}
+
+/// Counts the rows of a table in a new transaction, which the caller must finish.
+pub(super) async fn count<S: SqlStore>(
+    store: &S,
+    table: &TargetTable,
+) -> Result<(S::Transaction, Event), Failure> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let mut count = 0;
     if let Some(name) = &table.sql {
@@ -28,12 +43,7 @@ pub(super) async fn record<S: SqlStore>(store: &S, topic: &str, table: &TargetTa
         );
         count = transaction.fetch(&query, &[]).await?.first().map_or(Ok(0), |row| row.int(0))?;
     }
-    let started =
-        "SELECT topic FROM @topics@ WHERE consumer_group = $1 AND topic = $2 AND partition_count > 0";
-    if transaction.fetch(started, &[store.group().into(), topic.into()]).await?.is_empty() {
-        let count = (count <= COUNTED_MAX).then_some(count.unsigned_abs());
-        let event = Event::InitialRows { table: table.name.clone(), count };
-        write_event(store, &mut transaction, &PauseScope::Topic(topic.into()).stored(), &event).await?;
-    }
-    store.finish(transaction).await
+
+    let count = (count <= COUNTED_MAX).then_some(count.unsigned_abs());
+    Ok((transaction, Event::InitialRows { table: table.name.clone(), count }))
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use oncesink_engine::internal::members::{JoiningTable, Membership};
 use oncesink_engine::internal::store::events::{EventKind, TableAccess, TableKeys};
 use oncesink_engine::internal::tables::{
     GroupTargetTable, OtherGroupOffset, RecordedKeys, TableOwners, TargetTable,
@@ -16,6 +17,7 @@ use oncesink_engine::tables::{Managed, TableAlteration, Tables};
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::{EventQuery, write_event};
+use super::members::{self, TablesInUse};
 use super::{Session, SqlStore, SqlTransaction, keys, new_fields, table_owners};
 
 /// The lock timeout for DDL. It is short, because all other users of the table queue up behind a waiting
@@ -27,17 +29,8 @@ pub struct SqlManagedTables<'s, S>(pub &'s S);
 
 impl<S: SqlStore> SqlManagedTables<'_, S> {
     async fn used(&self, transaction: &mut S::Transaction) -> Result<Vec<(String, String)>, Failure> {
-        let query = EventQuery::of(&[EventKind::TableUsed, EventKind::TableDropped]).group(self.0.group());
-        let mut used = BTreeSet::new();
-        for logged in query.read(transaction).await? {
-            let pair = (logged.place.topic.to_string(), logged.event.reason());
-            if logged.event.kind() == EventKind::TableUsed {
-                used.insert(pair);
-            } else {
-                used.remove(&pair);
-            }
-        }
-        Ok(Vec::from_iter(used))
+        let in_use = TablesInUse::read(&mut Session::<S>::Locked(transaction), Some(self.0.group())).await?;
+        Ok(in_use.pairs().map(|(topic, table)| (topic.clone(), table.clone())).collect())
     }
 }
 
@@ -70,6 +63,17 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
         let used = self.used(&mut transaction).await?;
         self.0.finish(transaction).await?;
         Ok(used)
+    }
+
+    async fn membership(&self) -> Result<Membership, Failure> {
+        let mut transaction = self.0.begin_read().await?;
+        let membership = members::read(&mut Session::<S>::Locked(&mut transaction), self.0.group()).await?;
+        self.0.finish(transaction).await?;
+        Ok(membership)
+    }
+
+    async fn join(&self, tables: &[JoiningTable]) -> Result<(), Failure> {
+        members::join(self.0, tables).await
     }
 
     async fn owners(&self, configured: &[(String, String)]) -> Result<TableOwners, Failure> {

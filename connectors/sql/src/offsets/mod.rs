@@ -16,6 +16,7 @@ mod events;
 pub(crate) mod history;
 mod initial_rows;
 pub(crate) mod keys;
+pub(crate) mod members;
 mod new_fields;
 mod partition_state;
 mod rows;

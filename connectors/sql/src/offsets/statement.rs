@@ -101,6 +101,16 @@ impl OwnTableNames {
         self.shown(&self.table)
     }
 
+    /// Returns whether one of oncesink's tables has this name. Another sink may keep them in another schema.
+    pub fn has(&self, table: &str) -> bool {
+        use bookkeeping::{COMPLETE_UNTIL, COMPLETENESS, DEAD_LETTERS, EVENTS, TOPICS, VERSIONS};
+
+        let fixed =
+            [TOPICS, EVENTS, DEAD_LETTERS, VERSIONS, COMPLETENESS, COMPLETE_UNTIL, super::inbox::TABLE];
+        let mut all = fixed.into_iter().chain(["kafka_offsets", &self.table]).chain(self.before.as_deref());
+        all.any(|own| own.eq_ignore_ascii_case(table))
+    }
+
     fn of(&self, placeholder: &str) -> Option<&str> {
         Some(match placeholder {
             "offsets" => &self.offsets,

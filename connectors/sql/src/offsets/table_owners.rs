@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use oncesink_engine::internal::members::has_pattern;
 use oncesink_engine::internal::store::events::{Event, EventKind};
 use oncesink_engine::internal::store::{StoredIdentity, StoredSinkName};
 use oncesink_engine::internal::tables::{GroupTargetTable, OtherGroupOffset, TableOwners};
@@ -10,7 +11,8 @@ use oncesink_engine::position::Interval;
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::{EventQuery, write_event_of_group};
-use super::{SqlStore, SqlTransaction};
+use super::members::TablesInUse;
+use super::{Session, SqlStore, SqlTransaction};
 
 /// The stored offset of one group in one partition.
 struct GroupOffset {
@@ -28,7 +30,7 @@ pub(super) async fn owners<S: SqlStore>(
     configured: &[(String, String)],
 ) -> Result<TableOwners, Failure> {
     let mut transaction = store.begin_read().await?;
-    let owners = read(store.group(), &mut transaction, configured).await?;
+    let owners = read::<S>(store.group(), &mut transaction, configured).await?;
     store.finish(transaction).await?;
     Ok(owners)
 }
@@ -41,7 +43,7 @@ pub(super) async fn other_writer<S: SqlStore>(
 ) -> Result<Option<String>, Failure> {
     let mut transaction = store.begin_read().await?;
     let configured = [(topic.to_owned(), target.to_owned())];
-    let (_, others) = offsets_of_shared_topics(store.group(), &mut transaction, &configured).await?;
+    let (_, others) = offsets_of_shared_topics::<S>(store.group(), &mut transaction, &configured).await?;
     store.finish(transaction).await?;
     let has_target = |other: &GroupOffset| {
         other.sink.as_deref().and_then(StoredSinkName::parse).is_some_and(|sink| sink.has_table(target))
@@ -61,12 +63,22 @@ pub(super) async fn other_offsets<S: SqlStore>(
         "SELECT consumer_group, topic, partition_id, last_offset, topic_id, cluster_id, sink FROM @offsets@
          WHERE last_offset > 0 AND topic NOT IN ({OUR_TOPICS})"
     );
-    let mut others = Vec::new();
+    let (mut rows, mut has_patterns) = (Vec::new(), false);
     for row in transaction.fetch(&query, &[store.group().into()]).await? {
-        let identity = StoredIdentity::new(row.partition(1)?, row.maybe_text(5)?, row.maybe_text(6)?);
-        others.push(OtherGroupOffset::new(row.text(0)?, identity, row.maybe_text(4)?, row.int(3)?));
+        if topics.contains(&row.partition(1)?.topic) {
+            has_patterns |= row.maybe_text(6)?.as_deref().is_some_and(has_pattern);
+            rows.push(row);
+        }
     }
-    others.retain(|other| topics.contains(&other.row.place.topic));
+
+    let in_use = TablesInUse::of_patterns(&mut Session::<S>::Locked(&mut transaction), has_patterns).await?;
+    let mut others = Vec::new();
+    for row in rows {
+        let (group, place, mut sink) = (row.text(0)?, row.partition(1)?, row.maybe_text(6)?);
+        in_use.add_members(&group, &place.topic, &mut sink);
+        let identity = StoredIdentity::new(place, row.maybe_text(5)?, sink);
+        others.push(OtherGroupOffset::new(group, identity, row.maybe_text(4)?, row.int(3)?));
+    }
 
     if !others.is_empty() {
         let query = format!("SELECT DISTINCT consumer_group FROM @offsets@ WHERE topic IN ({OUR_TOPICS})");
@@ -113,13 +125,13 @@ pub(super) async fn earlier_readers<S: SqlStore>(
     Ok(ranges.into_iter().map(|((group, place), range)| (group, place, range)).collect())
 }
 
-async fn read(
+async fn read<S: SqlStore>(
     group: &str,
-    transaction: &mut impl SqlTransaction,
+    transaction: &mut S::Transaction,
     configured: &[(String, String)],
 ) -> Result<TableOwners, Failure> {
     let mut owners = TableOwners::default();
-    let (ours, others) = offsets_of_shared_topics(group, transaction, configured).await?;
+    let (ours, others) = offsets_of_shared_topics::<S>(group, transaction, configured).await?;
     if others.is_empty() {
         return Ok(owners);
     }
@@ -161,10 +173,10 @@ async fn read(
     Ok(owners)
 }
 
-/// Returns the offsets of `group`, and those of other groups in the same topics.
-async fn offsets_of_shared_topics(
+/// Returns the offsets of `group`, and those of other groups in the same topics. A pattern comes with its members.
+async fn offsets_of_shared_topics<S: SqlStore>(
     group: &str,
-    transaction: &mut impl SqlTransaction,
+    transaction: &mut S::Transaction,
     configured: &[(String, String)],
 ) -> Result<(Vec<GroupOffset>, Vec<GroupOffset>), Failure> {
     // A running sink asks often, and usually no other group reads its topics.
@@ -189,6 +201,12 @@ async fn offsets_of_shared_topics(
             sink: row.maybe_text(5)?,
         };
         if row.group == group { ours.push(row) } else { others.push(row) }
+    }
+
+    let has_patterns = ours.iter().chain(&others).any(|row| row.sink.as_deref().is_some_and(has_pattern));
+    let in_use = TablesInUse::of_patterns(&mut Session::<S>::Locked(transaction), has_patterns).await?;
+    for row in ours.iter_mut().chain(&mut others) {
+        in_use.add_members(&row.group, &row.place.topic, &mut row.sink);
     }
 
     // A topic of the same name in another cluster has other records.

@@ -11,6 +11,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use oncesink_engine::Failure;
+use oncesink_engine::internal::members::has_pattern;
 use oncesink_engine::internal::store::StoredSinkName;
 use oncesink_engine::internal::store::events::{Event, EventKind, TableAccess};
 use oncesink_engine::internal::store::pauses::PauseScope;
@@ -18,6 +19,7 @@ use oncesink_engine::internal::tables::{DEFAULT_HANDLER_TARGET, TableOwners};
 
 use super::events::{EventQuery, write_event};
 use super::history::{self, GroupHistory};
+use super::members::TablesInUse;
 use super::{Session, SqlStore};
 use crate::statement;
 
@@ -115,11 +117,19 @@ pub(crate) struct Writers {
 impl Writers {
     pub(crate) async fn read<S: SqlStore>(session: &mut Session<'_, S>) -> Result<Self, Failure> {
         let histories = history::read(session, None).await?;
+        let has_patterns = histories
+            .values()
+            .flat_map(GroupHistory::values)
+            .any(|history| history.sink.as_deref().is_some_and(has_pattern));
+        let in_use = TablesInUse::of_patterns(session, has_patterns).await?;
+
         let mut readers = BTreeMap::<_, TopicReader>::new();
         for (group, partitions) in &histories {
             for (place, history) in partitions {
                 let reader = readers.entry((group.clone(), place.topic.clone())).or_default();
-                reader.sinks.extend(history.sink.clone());
+                let mut sink = history.sink.clone();
+                in_use.add_members(group, &place.topic, &mut sink);
+                reader.sinks.extend(sink);
                 reader.updated_at = reader.updated_at.max(Some(history.updated_at));
                 reader.highest_offset = reader.highest_offset.max(history.span().to);
                 reader.was_taken_over |= history.was_taken_over;

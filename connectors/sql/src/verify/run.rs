@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use oncesink_engine::internal::members::has_pattern;
+use oncesink_engine::internal::sink::SinkFacts;
 use oncesink_engine::internal::store::StoredSinkName;
 use oncesink_engine::internal::tables::TableOwners;
 use oncesink_engine::internal::verify::TopicRangeReader;
@@ -209,7 +211,10 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
                 return is_new;
             }
             let sink = history.sink.as_deref().filter(|_| is_new).and_then(StoredSinkName::parse);
-            sink.is_some_and(|sink| self.tables.iter().any(|model| sink.has_table(&model.table().display())))
+            sink.is_some_and(|sink| {
+                has_pattern(sink.target)
+                    || self.tables.iter().any(|model| sink.has_table(&model.table().display()))
+            })
         });
         self.is_outdated |= !self.sources.update_histories(histories) || has_new_topic;
         Ok(!self.is_outdated)
@@ -344,6 +349,18 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             for table in self.sink.mappings().absent_tables(topic) {
                 let message =
                     format!("{reader} has read {topic}, but table {} does not exist", table.display());
+                gaps.push(VerificationGap::new("no_table", message));
+            }
+
+            for warning in self.sink.unusable_tables(topic) {
+                let message = format!("table {} was not compared: {warning}", warning.subject);
+                gaps.push(VerificationGap::new("unusable_table", message));
+            }
+            if self.request.predecessor.is_some() && self.sink.has_table_pattern(topic) {
+                let message = format!(
+                    "the tables that the records of {topic} name were not compared, because {reader} has not \
+                     recorded them. To compare a table, give it a mapping with a fixed name"
+                );
                 gaps.push(VerificationGap::new("no_table", message));
             }
         }

@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use oncesink_engine::command_hints::command;
 use oncesink_engine::internal::kafka::TopicState;
+use oncesink_engine::internal::members::TableRequest;
+use oncesink_engine::internal::sink::SinkFacts;
 use oncesink_engine::{Class, Failure, SinkError, TopicPartition, Topics};
 
 use super::doubts::list;
@@ -30,7 +32,7 @@ pub(super) async fn open<D: VerifiableDatabase>(
 
     // Rolling back to this savepoint releases the locks that reading the catalog has taken.
     D::execute(tx, "SAVEPOINT oncesink_reading").await?;
-    let sink = TableSink::open(&keys, &topics, tx).await.map_err(|error| match error {
+    let sink = open_with_members(tx, request, &keys, &topics).await.map_err(|error| match error {
         SinkError::Failed(failure) => failure,
         SinkError::Bad(_) => Failure::fatal("the sink reported a bad record before it had read any"),
     });
@@ -44,6 +46,21 @@ pub(super) async fn open<D: VerifiableDatabase>(
         topics.iter().try_for_each(|topic| sink.check_keys(topic, &recorded))?;
     }
     Ok(sink)
+}
+
+async fn open_with_members<D: VerifiableDatabase>(
+    tx: &mut D::Tx,
+    request: &VerifyRequest<'_>,
+    keys: &ConfiguredTableMappings,
+    topics: &[String],
+) -> Result<TableSink<D, ConfiguredTableMappings>, SinkError> {
+    let sink = TableSink::open(keys, topics, tx).await?;
+    if request.predecessor.is_some() || !topics.iter().any(|topic| sink.has_table_pattern(topic)) {
+        return Ok(sink);
+    }
+
+    let membership = offsets::members::read(&mut Session::<D::Store>::Rows(tx), &request.sink.group).await?;
+    sink.open_named(&TableRequest::of_members(membership), tx).await
 }
 
 /// Returns whether a failure concerns the connection or the server, and not one table.

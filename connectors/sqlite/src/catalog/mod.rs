@@ -28,7 +28,7 @@ pub(crate) use delete_action::delete_action;
 pub(crate) use kind::NAMES;
 pub(crate) use kind::{ColumnType, DecimalBounds};
 pub(crate) use objects::read_objects;
-pub(crate) use read::{fingerprint, free_table_name, read, schema_version};
+pub(crate) use read::{find_tables, fingerprint, free_table_name, read, schema_version};
 
 use crate::value;
 

@@ -1,7 +1,10 @@
 //! The catalog queries that describe a table, and the startup checks on it. Each error names the object and
 //! the fix.
 
+use std::collections::HashMap;
+
 use oncesink_engine::{Failure, SinkError};
+use oncesink_sql::internal::sink::FoundTable;
 use oncesink_sql::plan::capability::{self, OptionalFeature, Target};
 use oncesink_sql::plan::{AcceptedValueKind, Column, TableName};
 use sqlx::Row;
@@ -131,6 +134,26 @@ pub(crate) async fn free_table_name(tx: &mut Tx, name: &TableName) -> Result<Opt
     let is_here = name.schema.as_deref().is_none_or(|schema| schema == MAIN);
     let relation = sqlx::query(RELATION).bind(&name.table).fetch_optional(tx.sql()).await?;
     Ok((is_here && relation.is_none()).then(|| name.clone()))
+}
+
+/// See [`oncesink_sql::Database::find_tables`].
+pub(crate) async fn find_tables(tx: &mut Tx, names: &[TableName]) -> Result<Vec<FoundTable>, sqlx::Error> {
+    let all: Vec<String> =
+        sqlx::query_scalar("SELECT name FROM main.sqlite_schema").fetch_all(tx.sql()).await?;
+    let by_folded_name: HashMap<_, _> = all.iter().map(|name| (name.to_ascii_lowercase(), name)).collect();
+
+    let found = names.iter().map(|name| {
+        let stored = by_folded_name.get(&name.table.to_ascii_lowercase());
+        let forbidden = if name.schema.as_deref().is_some_and(|schema| schema != MAIN) {
+            Some("is not in the schema main")
+        } else if tx.names.has(&name.table) {
+            Some(FoundTable::INTERNAL)
+        } else {
+            stored.filter(|stored| ***stored != name.table).map(|_| FoundTable::FOLDED)
+        };
+        FoundTable { name: TableName { schema: None, ..name.clone() }, exists: stored.is_some(), forbidden }
+    });
+    Ok(found.collect())
 }
 
 async fn missing(tx: &mut Tx, name: &TableName, section: &str) -> Result<Failure, sqlx::Error> {

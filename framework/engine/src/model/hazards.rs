@@ -28,6 +28,19 @@ pub struct TopicHazards {
     pub needs_time_zone: bool,
 }
 
+impl TopicHazards {
+    /// Returns why a running sink must not write a topic that has these hazards, whatever its other topics are.
+    pub fn refusal(&self) -> Option<String> {
+        if self.hazards.is_empty() {
+            return None;
+        }
+
+        let hazards = SinkHazards(BTreeMap::from([("".into(), self.clone())]));
+        let conflicts = hazards.conflicts(|_| Seniority::Running);
+        (!conflicts.is_empty()).then(|| hazards.describe(&conflicts))
+    }
+}
+
 /// A table that follows a source table through its change events.
 #[derive(Clone, Debug)]
 #[allow(missing_docs)]
@@ -199,14 +212,8 @@ impl SinkHazards {
 /// # Errors
 /// Returns `SickObject` if there are any.
 pub(crate) fn refuse_own_hazards(sink: &dyn SinkFacts, topics: &BTreeSet<String>) -> Result<(), Failure> {
-    for topic in topics {
-        let hazards = SinkHazards(BTreeMap::from([(topic.as_str().into(), sink.hazards(topic))]));
-        let conflicts = hazards.conflicts(|_| Seniority::Running);
-        if !conflicts.is_empty() {
-            return Err(Failure::new(Class::SickObject, hazards.describe(&conflicts)));
-        }
-    }
-    Ok(())
+    let refusal = topics.iter().find_map(|topic| sink.hazards(topic).refusal());
+    refusal.map_or(Ok(()), |why| Err(Failure::new(Class::SickObject, why)))
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ pub(crate) mod diagnostic;
 pub(crate) mod error;
 pub(crate) mod hazards;
 pub(crate) mod inbox;
+pub(crate) mod members;
 pub(crate) mod outbox;
 pub(crate) mod position;
 pub(crate) mod preview;

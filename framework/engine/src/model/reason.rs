@@ -69,13 +69,17 @@ pub enum Reason {
     /// The record is a CSV header that differs from the configured fields, so later records would fill the wrong
     /// columns. Such a record never becomes a dead letter.
     ChangedHeader,
+    /// The record names a table that does not exist. Its partition waits, unless it becomes a dead letter.
+    MissingTable,
+    /// The record names a table that was dropped or cannot be written. Its partition waits under every policy.
+    UnusableTable,
     /// A handler rejected the record with a code of its own.
     Custom(RejectionCode),
 }
 
 impl Reason {
     /// All reasons except [`Reason::Custom`].
-    pub const ALL: [Self; 31] = [
+    pub const ALL: [Self; 33] = [
         Self::InvalidJson,
         Self::InvalidUtf8,
         Self::Tombstone,
@@ -107,18 +111,28 @@ impl Reason {
         Self::LoneTombstone,
         Self::UnreadableHeaders,
         Self::ChangedHeader,
+        Self::MissingTable,
+        Self::UnusableTable,
     ];
 
     /// Returns whether `on_bad_record = "skip"` drops a record with this reason. Otherwise, the record may be
     /// valid and only lacks a decision in the configuration, so it stops its partition.
     pub const fn is_skippable(self) -> bool {
-        !self.always_stops() && !matches!(self, Self::UnreadField | Self::Ambiguous | Self::LoneTombstone)
+        !self.always_stops()
+            && !self.waits()
+            && !matches!(self, Self::UnreadField | Self::Ambiguous | Self::LoneTombstone)
     }
 
-    /// Returns whether a record with this reason stops its partition under every policy.
+    /// Returns whether a record with this reason holds its partition under every policy.
     #[doc(hidden)]
     pub const fn always_stops(self) -> bool {
-        matches!(self, Self::UnreadableHeaders | Self::ChangedHeader)
+        matches!(self, Self::UnreadableHeaders | Self::ChangedHeader | Self::UnusableTable)
+    }
+
+    /// Returns whether a partition that cannot pass a record with this reason retries it, instead of stopping.
+    #[doc(hidden)]
+    pub const fn waits(self) -> bool {
+        matches!(self, Self::MissingTable | Self::UnusableTable)
     }
 
     /// Returns the general reason of which this one is a special case, or else this reason.
@@ -180,7 +194,9 @@ impl Reason {
             | Self::UnknownRecord
             | Self::UnreadField
             | Self::Ambiguous
-            | Self::LoneTombstone => "mapping",
+            | Self::LoneTombstone
+            | Self::MissingTable
+            | Self::UnusableTable => "mapping",
         }
     }
 
@@ -218,6 +234,8 @@ impl Reason {
             Self::LoneTombstone => "lone_tombstone",
             Self::UnreadableHeaders => "unreadable_headers",
             Self::ChangedHeader => "changed_header",
+            Self::MissingTable => "missing_table",
+            Self::UnusableTable => "unusable_table",
             Self::Custom(code) => code.as_str(),
         }
     }

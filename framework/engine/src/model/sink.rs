@@ -31,10 +31,11 @@ pub use self::judgement::RecordJudgement;
 use crate::model::accounting::Written;
 use crate::model::batch::{Batch, Encoded};
 use crate::model::error::SinkError;
+use crate::model::members::TableRequest;
 use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
 use crate::model::store::Store;
-use crate::model::tables::{Foreseen, Managed};
+use crate::model::tables::{Foreseen, Managed, without_patterns};
 
 /// The kind of SQL statements that a sink runs in its transactions. It decides how strictly the store must
 /// protect a transaction from them.
@@ -129,6 +130,14 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         tx: &mut S::Tx,
     ) -> Result<Self, SinkError> {
         Self::open(config, topics, tx).await
+    }
+
+    /// Creates a replacement for this sink on the same session, which also has some tables of its patterns. A
+    /// problem of one table is not an error, but makes the records that name it bad.
+    #[doc(hidden)]
+    async fn open_named(&self, request: &TableRequest, tx: &mut S::Tx) -> Result<Self, SinkError> {
+        let _ = (request, tx);
+        Err(without_patterns().into())
     }
 
     /// Returns the kind of statements that [`write`](Sink::write) runs. Override this if the kind depends on

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 
 use crate::model::diagnostic::Diagnostic;
+use crate::model::members::{JoiningTable, Membership};
 use crate::model::position::Interval;
 use crate::model::record::TopicPartition;
 use crate::model::recorded_keys::RecordedKeys;
@@ -91,6 +92,19 @@ pub trait Tables: Send + Sync {
     /// Records that the tables that exist are in use for their topics, and that the others are not.
     async fn note(&self, tables: &[Managed]) -> Result<(), Failure>;
 
+    /// Returns what decides whether a table may join a [pattern](crate::model::members).
+    #[doc(hidden)]
+    async fn membership(&self) -> Result<Membership, Failure> {
+        Err(without_patterns())
+    }
+
+    /// Records that these tables are members, unless another process has done so.
+    #[doc(hidden)]
+    async fn join(&self, tables: &[JoiningTable]) -> Result<(), Failure> {
+        let _ = tables;
+        Err(without_patterns())
+    }
+
     /// Returns the tables of all groups for the topics that this group shares with another one. `configured`
     /// has this group's topics with their tables. If it is empty, they are taken from the stored offsets.
     #[doc(hidden)]
@@ -166,6 +180,10 @@ pub trait Tables: Send + Sync {
         let _ = tables;
         Ok(())
     }
+}
+
+pub(crate) fn without_patterns() -> Failure {
+    Failure::configuration("this connector does not support a field in the name of a table")
 }
 
 /// A SQL table that a sink writes, or a custom statement that it runs.
@@ -265,7 +283,9 @@ pub const NEEDS_REPLICA_MODE: &str = "needs_replica_mode";
 /// Returns the distinct warnings and notes about a sink's tables, whose subjects are the tables. `targets`
 /// has all topics of the sink, each with its target.
 pub fn table_diagnostics(sink: &dyn SinkFacts, targets: &[(Arc<str>, String)]) -> BTreeSet<Diagnostic> {
-    let written = targets.iter().flat_map(|(_, target)| target_tables(target)).collect();
+    let members = Vec::from_iter(targets.iter().flat_map(|(topic, _)| sink.members(topic)));
+    let named = targets.iter().flat_map(|(_, target)| target_tables(target));
+    let written = named.chain(members.iter().map(String::as_str)).collect();
     targets.iter().flat_map(|(topic, _)| sink.table_warnings(topic, &written)).collect()
 }
 
@@ -311,7 +331,7 @@ impl TableAlteration {
 /// # Errors
 /// Returns `SickObject` with both fixes: restoring the table, or refilling it from Kafka.
 pub fn none_dropped(managed: &[Managed], in_use: &[(String, String)]) -> Result<(), Failure> {
-    for Managed { table, .. } in managed.iter().filter(|managed| !managed.exists) {
+    for Managed { table, .. } in managed.iter().filter(|managed| managed.creates && !managed.exists) {
         let topics: Vec<&str> =
             in_use.iter().filter(|(_, used)| used == table).map(|(topic, _)| &**topic).collect();
         if !topics.is_empty() {
@@ -429,12 +449,12 @@ pub(crate) fn needs_operator(sql_state: Option<&str>) -> bool {
     sql_state.is_none_or(|state| state.starts_with("42") || state.starts_with("3F"))
 }
 
-fn is_passing(failure: &Failure) -> bool {
+pub(crate) fn is_passing(failure: &Failure) -> bool {
     matches!(failure.class, Class::Transient | Class::WrongServer)
 }
 
 /// Turns a failure on one of oncesink's own tables into one that is retried, because no record can be at
 /// fault.
-fn waited_for(failure: Failure) -> Failure {
+pub(crate) fn waited_for(failure: Failure) -> Failure {
     if is_passing(&failure) { failure } else { Failure { class: Class::SickObject, ..failure } }
 }

@@ -68,6 +68,7 @@ sections! {
     UNCHANGED_TOAST_VALUES: "guides/debezium.md", Heading("Unchanged TOAST values");
     FILTERING_CHANGE_EVENTS: "guides/debezium.md", Heading("Filtering change events");
     LONGER_KEYS: "guides/debezium.md", Heading("Keys that the source does not have");
+    ROUTING_BY_A_FIELD: "guides/filtering-and-routing.md", Heading("A table for each event type or tenant");
     CONDITIONS: "guides/filtering-and-routing.md", Heading("Conditions");
     PLACEHOLDERS: "guides/filtering-and-routing.md", Heading("Placeholders");
     RECORDS_WITHOUT_ROWS: "guides/filtering-and-routing.md", Heading("Records without rows");

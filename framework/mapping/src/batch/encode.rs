@@ -4,7 +4,7 @@
 //! the batch is counted, or all of its bad records are reported. Records are folded by key here, after the
 //! parts of the batch have been chosen, so a batch is folded again whenever a part is removed.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use oncesink_engine::internal::unknown_fields::NewField;
@@ -34,6 +34,8 @@ pub struct WriteTarget<T> {
 pub struct TopicMappings<T> {
     pub(crate) by_topic: BTreeMap<String, TopicRoutes<T>>,
     targets: Vec<WriteTarget<T>>,
+    /// The mappings of each table, by the address of its definition.
+    by_table: HashMap<usize, Vec<TableUser<T>>>,
     /// Whether an update of a row that the batch has deleted is sent to the database, instead of being
     /// reported at once. A database may reject the delete, and the update is then valid.
     pub(crate) leaves_missing_rows_to_database: bool,
@@ -43,11 +45,21 @@ pub struct TopicMappings<T> {
     pub(crate) added_columns: BTreeMap<String, Vec<(String, NewField)>>,
 }
 
+/// A mapping that writes to a table.
+#[derive(Debug)]
+struct TableUser<T> {
+    topic: String,
+    mapping: Arc<Mapping<T>>,
+    /// The index of its target, if it is the only mapping of its topic. Other such topics can share that.
+    shared_target: Option<usize>,
+}
+
 impl<T> Default for TopicMappings<T> {
     fn default() -> Self {
         Self {
             by_topic: BTreeMap::new(),
             targets: Vec::new(),
+            by_table: HashMap::new(),
             leaves_missing_rows_to_database: false,
             alteration_warnings: BTreeMap::new(),
             added_columns: BTreeMap::new(),
@@ -58,57 +70,54 @@ impl<T> Default for TopicMappings<T> {
 impl<T: Table> TopicMappings<T> {
     /// Adds a topic with a single table mapping.
     pub fn add(&mut self, topic: &str, mapping: Mapping<T>) {
-        self.add_sections(topic, vec![TableRoute::Write(Box::new(mapping))]);
+        self.add_sections(topic, vec![mapping.into()]);
     }
 
     /// Adds a topic with all its table mappings. Targets are written in the order of their indices, so a
     /// topic with several mappings does not share targets with other topics.
     pub(crate) fn add_sections(&mut self, topic: &str, sections: Vec<TableRoute<T>>) {
-        let mut targets: Vec<usize> = Vec::new();
+        let (mut targets, mut earlier) = (Vec::new(), HashMap::<usize, Vec<(&Mapping<T>, usize)>>::new());
         for section in &sections {
             let Some(mapping) = section.mapping() else {
                 targets.push(usize::MAX);
                 continue;
             };
 
-            let is_alike = |other: &Mapping<T>| {
-                Arc::ptr_eq(&other.table, &mapping.table)
-                    && (other.mode, &other.key, &other.merge) == (mapping.mode, &mapping.key, &mapping.merge)
-                    && other.needs_each_record() == mapping.needs_each_record()
-                    && other.section.has_harmless_triggers == mapping.section.has_harmless_triggers
-            };
-
-            let others =
-                self.by_topic.values().filter(|other| other.sections.len() == 1 && sections.len() == 1);
-            let mut known = others
-                .flat_map(|other| other.sections.iter().zip(&other.targets))
-                .chain(sections.iter().zip(&targets));
+            let of_other_topics = self.by_table.get(&table_address(mapping)).filter(|_| sections.len() == 1);
+            let of_other_topics = of_other_topics
+                .into_iter()
+                .flatten()
+                .filter_map(|user| Some((&*user.mapping, user.shared_target?)));
+            let of_topic = earlier.entry(table_address(mapping)).or_default();
             let known =
-                known.find(|(other, _)| other.mapping().is_some_and(is_alike)).map(|(_, target)| *target);
-            targets.push(known.unwrap_or_else(|| {
+                of_other_topics.chain(of_topic.iter().copied()).find(|(other, _)| are_alike(mapping, other));
+
+            let target = known.map(|(_, target)| target).unwrap_or_else(|| {
                 let (table, mode, key) = (Arc::clone(&mapping.table), mapping.mode, mapping.key.clone());
                 self.targets.push(WriteTarget { table, mode, key });
                 self.targets.len() - 1
-            }));
+            });
+            of_topic.push((mapping, target));
+            targets.push(target);
         }
 
-        sections
-            .iter()
-            .filter_map(TableRoute::mapping)
-            .for_each(|mapping| self.note_shared_table(topic, mapping));
-        self.by_topic.insert(topic.to_owned(), TopicRoutes::new(sections, targets));
+        let routes = TopicRoutes::new(sections, targets);
+        for (section, target) in routes.sections.iter().zip(&routes.targets) {
+            let TableRoute::Write(mapping) = section else { continue };
+            let shared_target = (routes.sections.len() == 1).then_some(*target);
+            self.add_user(TableUser { topic: topic.to_owned(), mapping: Arc::clone(mapping), shared_target });
+        }
+        self.by_topic.insert(topic.to_owned(), routes);
     }
 
     /// Tells a new mapping and those of the other topics if they write the same table.
-    fn note_shared_table(&self, topic: &str, mapping: &Mapping<T>) {
-        for (other_topic, routes) in self.by_topic.iter().filter(|(name, _)| *name != topic) {
-            for other in
-                routes.mappings().filter(|other| Arc::ptr_eq(other.real_table(), mapping.real_table()))
-            {
-                other.surroundings.other_topic.get_or_init(|| topic.to_owned());
-                mapping.surroundings.other_topic.get_or_init(|| other_topic.clone());
-            }
+    fn add_user(&mut self, new: TableUser<T>) {
+        let users = self.by_table.entry(table_address(&new.mapping)).or_default();
+        for other in users.iter().filter(|other| other.topic != new.topic) {
+            other.mapping.surroundings.other_topic.get_or_init(|| new.topic.clone());
+            new.mapping.surroundings.other_topic.get_or_init(|| other.topic.clone());
         }
+        users.push(new);
     }
 
     /// Returns the mapping of a topic, or the first one if the topic has several.
@@ -116,9 +125,11 @@ impl<T: Table> TopicMappings<T> {
         self.topic(topic).ok()?.mappings().next()
     }
 
-    /// Returns all mappings of a topic, or `None` if the topic is unknown.
+    /// Returns all mappings of a topic, or `None` if the topic is unknown. A pattern has those of its open tables.
     pub(crate) fn all_of(&self, topic: &str) -> Option<Vec<&Mapping<T>>> {
-        Some(self.topic(topic).ok()?.mappings().collect())
+        let is_unopened =
+            |mapping: &Mapping<T>| mapping.section.table_pattern.is_some() && mapping.absent.is_some();
+        Some(self.topic(topic).ok()?.mappings().filter(|mapping| !is_unopened(mapping)).collect())
     }
 
     pub(crate) fn topic(&self, topic: &str) -> Result<&TopicRoutes<T>, Failure> {
@@ -182,6 +193,19 @@ impl<T: Table> TopicMappings<T> {
         }
         Ok(stages)
     }
+}
+
+/// Returns a number that is the same for all mappings of one table.
+pub(super) fn table_address<T: Table>(mapping: &Mapping<T>) -> usize {
+    Arc::as_ptr(mapping.real_table()).addr()
+}
+
+/// Returns whether the rows of two mappings can be written together.
+fn are_alike<T: Table>(one: &Mapping<T>, other: &Mapping<T>) -> bool {
+    Arc::ptr_eq(&one.table, &other.table)
+        && (one.mode, &one.key, &one.merge) == (other.mode, &other.key, &other.merge)
+        && one.needs_each_record() == other.needs_each_record()
+        && one.section.has_harmless_triggers == other.section.has_harmless_triggers
 }
 
 /// Returns a `MissingRow` bad record for each of `records`, in batch order. Call it for the updates whose

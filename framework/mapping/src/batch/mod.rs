@@ -11,6 +11,7 @@ pub(crate) mod order;
 mod outside;
 #[cfg(test)]
 mod path_tests;
+mod patterns;
 pub(crate) mod stages;
 #[cfg(test)]
 mod tests;

@@ -7,6 +7,9 @@
 //! A timestamp trigger needs no order between different rows. It can only tell which records of one key are
 //! merged, so the order does not decide that.
 
+use std::collections::HashSet;
+
+use super::encode::table_address;
 use crate::map::mapping::Mapping;
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
@@ -65,33 +68,102 @@ pub(crate) struct OrderRules {
     pub(crate) may_merge_rows: bool,
 }
 
-impl OrderRules {
-    pub(crate) fn new<T: Table>(topic: &TopicRoutes<T>, mapping: &Mapping<T>) -> Self {
-        let has_sums = |mapping: &Mapping<T>| !mapping.merge.sums.is_empty();
-        // The trigger of one table may read the other tables of the topic.
-        let needs_each_record = topic.mappings().any(Mapping::needs_each_record);
+/// What the mappings of a topic mean for each other's order. It takes time in proportion to their number.
+#[derive(Debug, Default)]
+pub(crate) struct TopicOrder {
+    /// The trigger of one table may read the other tables of the topic.
+    needs_each_record: bool,
+    /// For each section, whether its table observes the order of all changes.
+    observes_all: Vec<bool>,
+    /// Whether that order applies to all tables.
+    is_ordered_by_record: bool,
+    has_several_mappings: bool,
+    /// Whether two mappings may write the same rows.
+    pub(crate) has_common_rows: bool,
+    /// Whether all tables belong to one pattern, and none refers to another.
+    pub(crate) has_only_unrelated_tables: bool,
+}
+
+impl TopicOrder {
+    pub(crate) fn new<T: Table>(topic: &TopicRoutes<T>) -> Self {
         let needs_record_order = topic.mappings().any(|other| other.needs_each_record() && !has_sums(other));
         let keeps_order_for_timestamp_trigger = |mapping: &Mapping<T>| {
             needs_record_order || trigger_sets_version(mapping) || early_deletes_can_deadlock(mapping)
         };
-        let observes_all = |mapping: &Mapping<T>| {
+
+        // Tables are otherwise written in the order of their mappings, which suits only earlier parents.
+        let has_parents = topic.mappings().any(|mapping| !mapping.table.behaviour().parents.is_empty());
+        let (mut observes_all, mut not_earlier) = (vec![false; topic.sections.len()], TableNames::default());
+        for (section, route) in topic.sections.iter().enumerate().rev() {
+            let Some(mapping) = route.mapping() else { continue };
             let behaviour = mapping.table.behaviour();
-            // Tables are otherwise written in the order of their mappings, which suits only earlier parents.
-            let mut not_earlier = topic.mappings().skip_while(|other| !std::ptr::eq(*other, mapping));
-            behaviour.triggers_observe_order(mapping.table.columns())
+            if has_parents {
+                not_earlier.add(&*mapping.table);
+            }
+
+            observes_all[section] = behaviour.triggers_observe_order(mapping.table.columns())
                 || (behaviour.has_row_triggers() && keeps_order_for_timestamp_trigger(mapping))
-                || not_earlier.any(|other| behaviour.may_refer_to(&*other.table))
-        };
+                || not_earlier.has_parent_of(mapping);
+        }
+
         // The deletes of a table run before the other tables, and its rows after them. They can be brought
         // into one order only if the totals between them give up theirs.
-        let overrides_sums = |mapping: &Mapping<T>| !has_sums(mapping) && mapping.section.deletes();
         let topic_has_sums = topic.mappings().any(has_sums);
-        let topic_observes_all =
-            topic.mappings().any(|other| observes_all(other) && (!topic_has_sums || overrides_sums(other)));
+        let overrides_sums = |mapping: &Mapping<T>| !has_sums(mapping) && mapping.section.deletes();
+        let mut observers = topic.sections.iter().zip(&observes_all).filter(|(_, observes)| **observes);
+        let is_ordered_by_record =
+            observers.any(|(route, _)| !topic_has_sums || route.mapping().is_some_and(overrides_sums));
+
+        let has_several_mappings = topic.mappings().nth(1).is_some();
+        let mut tables = HashSet::new();
+        let has_common_rows = has_several_mappings
+            && topic
+                .mappings()
+                .any(|mapping| mapping.is_statement() || !tables.insert(table_address(mapping)));
+        let has_only_unrelated_tables = topic.patterns.len() == 1
+            && topic.configured_mappings().nth(1).is_none()
+            && !topic.mappings().any(|mapping| not_earlier.has_parent_of(mapping));
+
+        Self {
+            needs_each_record: topic.mappings().any(Mapping::needs_each_record),
+            observes_all,
+            is_ordered_by_record,
+            has_several_mappings,
+            has_common_rows,
+            has_only_unrelated_tables,
+        }
+    }
+}
+
+/// The names by which foreign keys can refer to some tables, in lower case.
+#[derive(Default)]
+struct TableNames(HashSet<String>);
+
+impl TableNames {
+    fn add(&mut self, table: &impl Table) {
+        let name = table.display().to_lowercase();
+        self.0.extend(name.match_indices('.').map(|(dot, _)| name[dot + 1..].to_owned()));
+        self.0.insert(name);
+    }
+
+    fn has_parent_of<T: Table>(&self, mapping: &Mapping<T>) -> bool {
+        mapping.table.behaviour().parents.iter().any(|parent| self.0.contains(&parent.to_lowercase()))
+    }
+}
+
+fn has_sums<T>(mapping: &Mapping<T>) -> bool {
+    !mapping.merge.sums.is_empty()
+}
+
+impl OrderRules {
+    /// Returns the rules for the mapping that has the index `section` in its topic.
+    pub(crate) fn new<T: Table>(topic: &TopicOrder, section: usize, mapping: &Mapping<T>) -> Self {
+        let TopicOrder { needs_each_record, is_ordered_by_record, has_several_mappings, .. } = *topic;
+
         let related_columns = related_columns(mapping);
-        let order = if has_sums(mapping) && !topic_observes_all {
+        let order = if has_sums(mapping) && !is_ordered_by_record {
             WriteOrder::ByKey
-        } else if observes_all(mapping) || topic_observes_all {
+        } else if topic.observes_all[section] || is_ordered_by_record {
             WriteOrder::AllByRecord
         } else if !related_columns.is_empty() || !mapping.is_folded() {
             WriteOrder::RowsByRecord
@@ -101,7 +173,6 @@ impl OrderRules {
 
         let pins_writes = order == WriteOrder::AllByRecord
             || (mapping.table.behaviour().has_row_triggers() && !has_sums(mapping));
-        let has_several_mappings = topic.mappings().nth(1).is_some();
         let pins_first_writes = pins_writes && (!related_columns.is_empty() || has_several_mappings);
         let may_merge_rows =
             if order == WriteOrder::AllByRecord { !needs_each_record } else { !mapping.needs_each_record() };

@@ -19,7 +19,7 @@ impl<T: Table> TopicMappings<T> {
     /// Compiles all table mappings of these topics. `tables` has a table for each of
     /// [`TableSinkConfig::table_names`], and must implement [`Table::class`].
     ///
-    /// The options that need a bundled connector are refused. They are `sql`, `create`, `convert_like`,
+    /// The options that need a bundled connector are refused. They are a field in `table`, `sql`, `create`, `convert_like`,
     /// `replica`, `session_time_zone`, `truncate = "apply"`, a text column in `newer`, and the values `add`
     /// and `merge:...` of `unknown_fields`.
     ///
@@ -58,6 +58,7 @@ fn route<T: Table>(
     }
     refuse_options(&[
         ("sql", section.sql.is_some()),
+        ("a field in table", section.table_pattern.is_some()),
         ("create", section.creates),
         ("unknown_fields = \"add\"", section.adds_columns),
         // Only a bundled store can tell whether other partitions have written to the table.
@@ -77,7 +78,7 @@ fn route<T: Table>(
 
     mapping.can_find_rows = false;
     mapping.check_moved_rows()?;
-    Ok(TableRoute::Write(Box::new(mapping)))
+    Ok(mapping.into())
 }
 
 /// Without its class, a column would store the encoded form of a time or a decimal.

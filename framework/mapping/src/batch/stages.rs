@@ -56,7 +56,6 @@ pub(crate) enum Staging {
 struct PendingStep<'s, 'b, 'm, T> {
     step: &'s RowStep<'s, 'b, T>,
     row: &'s RowBuilder<'b>,
-    topic: &'m TopicRoutes<T>,
     mapping: &'m Mapping<T>,
     target: usize,
     /// The record that the step comes from.
@@ -331,7 +330,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         let target = topic.targets[step.section];
         let sequence = self.sequence;
         let removes_rows = step.action != RowAction::Write && mapping.section.soft.is_none();
-        let pending = PendingStep { step, row, topic, mapping, target, from, sequence, removes_rows };
+        let pending = PendingStep { step, row, mapping, target, from, sequence, removes_rows };
 
         self.has_inferred_delete |= step.is_inferred_delete();
         if step.action != RowAction::ExpectNoRow {

@@ -212,11 +212,19 @@ impl<'b> FoundField<'b> {
     fn text(&self) -> Option<Cow<'_, str>> {
         match self {
             Self::Text(text) | Self::Csv { text, .. } => Some(Cow::Borrowed(text)),
-            Self::Json(node) => match node.raw.as_bytes().first()? {
-                b'"' => value::unescape(node.raw).ok(),
-                b'{' | b'[' => None,
-                _ => Some(node.raw.into()),
-            },
+            Self::Json(node) => scalar_text(node.raw),
+        }
+    }
+
+    /// Returns the decoded text if there is one, and otherwise the text that the record has.
+    pub(super) fn into_text(self, is_debezium: bool) -> Option<Cow<'b, str>> {
+        if let Some(decoded) = self.decoded_text(is_debezium) {
+            return Some(decoded.into_owned().into());
+        }
+
+        match self {
+            Self::Text(text) | Self::Csv { text, .. } => Some(text),
+            Self::Json(node) => scalar_text(node.raw),
         }
     }
 
@@ -256,6 +264,14 @@ impl<'b> FoundField<'b> {
             Self::Csv { text, format, .. } => Some(format.unpadded(text).into()),
             _ => self.text(),
         }
+    }
+}
+
+fn scalar_text(json: &str) -> Option<Cow<'_, str>> {
+    match json.as_bytes().first()? {
+        b'"' => value::unescape(json).ok(),
+        b'{' | b'[' => None,
+        _ => Some(json.into()),
     }
 }
 

@@ -15,6 +15,7 @@ pub(crate) mod quoting;
 mod raw_section;
 pub(crate) mod router;
 mod section;
+pub(crate) mod table_pattern;
 pub(crate) mod template;
 #[cfg(test)]
 mod tests;
@@ -22,9 +23,10 @@ mod when;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 
 use oncesink_engine::internal::config::ConfigWithTopics;
-use oncesink_engine::{Failure, Topics};
+use oncesink_engine::{Failure, Pattern, Topics};
 use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visitor};
@@ -39,7 +41,8 @@ pub(crate) use section::{
 pub(crate) use when::{CsvFields, FieldTest, FilterInput, RecordFilter};
 
 use crate::config::naming::FieldNaming;
-use crate::config::template::{ANY_TOPIC, TableName};
+use crate::config::table_pattern::TablePattern;
+use crate::config::template::{ANY_TOPIC, NameTemplate, TableName};
 use crate::value::session_zone::SessionZone;
 
 /// The error for a connector that cannot place expressions in its statements.
@@ -68,7 +71,7 @@ pub trait TableSinkConfig: DeserializeOwned + Send + Sync + 'static {
         let mut names = Vec::new();
         for topic in topics {
             for (name, section) in self.sections(topic) {
-                if section.write_mode == WriteMode::Skip || section.sql.is_some() || section.creates {
+                if !section.has_table() || section.creates || section.table_pattern.is_some() {
                     continue;
                 }
                 let table =
@@ -146,15 +149,53 @@ impl ConfiguredTableMappings {
         }
 
         for pattern in self.topics.patterns() {
-            for (name, section) in self.sections(ANY_TOPIC) {
-                all.push((
-                    ANY_TOPIC,
-                    name,
-                    TableMappingSection { pattern: Some(pattern.clone()), ..section },
-                ));
-            }
+            let sections = self.sections_with(ANY_TOPIC, Some(pattern));
+            all.extend(sections.into_iter().map(|(name, section)| (ANY_TOPIC, name, section)));
         }
         all
+    }
+
+    /// Returns the table mappings of a topic that matches this pattern of the sink.
+    fn sections_with(&self, topic: &str, pattern: Option<&Pattern>) -> Vec<(String, TableMappingSection)> {
+        let (path, SectionList(sections)) = match self.tables.get(topic) {
+            Some(sections) => (format!("{}.tables.{topic:?}", Failure::SINK_SECTION), sections),
+            None => (format!("{}.table", Failure::SINK_SECTION), &self.table),
+        };
+
+        let complete = |(index, section): (usize, &TableMappingSection)| {
+            let name = match sections.len() {
+                1 => format!("[{path}]"),
+                _ => format!("[[{path}]] number {}", index + 1),
+            };
+            let template = section.template(topic, pattern).ok().filter(|_| section.has_table());
+            let table_pattern = template
+                .and_then(|template| TablePattern::new(template, index, &name, || self.templates(topic)));
+
+            let section = TableMappingSection {
+                index,
+                columns_of_others: self.columns_of_others(section, topic),
+                other_topic: self.other_topic(section, topic),
+                pattern: pattern.cloned(),
+                table_pattern: table_pattern.map(Arc::new),
+                ..section.clone()
+            };
+            (name, section)
+        };
+        sections.iter().enumerate().map(complete).collect()
+    }
+
+    /// Returns the table names of a topic, and of all others that the configuration names.
+    fn templates(&self, topic: &str) -> Vec<NameTemplate> {
+        let named = self.topics.names().iter().map(|name| &**name);
+        let topics = BTreeSet::from_iter(named.chain(self.tables.keys().map(String::as_str)).chain([topic]));
+
+        let mut templates = Vec::new();
+        for topic in topics {
+            let sections = self.list_of(topic).iter().filter(|section| section.has_table());
+            templates
+                .extend(sections.flat_map(|section| section.template(topic, self.topics.pattern_of(topic))));
+        }
+        templates
     }
 
     fn with_pattern(&self, section: &TableMappingSection, topic: &str) -> TableMappingSection {
@@ -200,8 +241,7 @@ impl ConfiguredTableMappings {
         }
 
         let table_of = |section: &TableMappingSection, topic: &str| {
-            let has_table = section.sql.is_none() && section.write_mode != WriteMode::Skip;
-            section.table_with(topic, self.topics.pattern_of(topic)).ok().filter(|_| has_table)
+            section.table_with(topic, self.topics.pattern_of(topic)).ok().filter(|_| section.has_table())
         };
         let table = table_of(section, topic)?;
         let writes_table = |other: &&str| {
@@ -222,19 +262,7 @@ impl ConfiguredTableMappings {
 
 impl TableSinkConfig for ConfiguredTableMappings {
     fn sections(&self, topic: &str) -> Vec<(String, TableMappingSection)> {
-        let (path, SectionList(sections)) = match self.tables.get(topic) {
-            Some(sections) => (format!("{}.tables.{topic:?}", Failure::SINK_SECTION), sections),
-            None => (format!("{}.table", Failure::SINK_SECTION), &self.table),
-        };
-        let name = |nth: usize| {
-            if sections.len() == 1 { format!("[{path}]") } else { format!("[[{path}]] number {nth}") }
-        };
-        let complete = |section: &TableMappingSection| TableMappingSection {
-            columns_of_others: self.columns_of_others(section, topic),
-            other_topic: self.other_topic(section, topic),
-            ..self.with_pattern(section, topic)
-        };
-        (1..).map(name).zip(sections.iter().map(complete)).collect()
+        self.sections_with(topic, self.topics.pattern_of(topic))
     }
 
     fn session_option(&self) -> Option<&'static str> {

@@ -1,18 +1,21 @@
 //! One table mapping after validation.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use oncesink_engine::Pattern;
 use oncesink_engine::config::Located;
+use oncesink_engine::internal::path::Path;
 use serde::Deserialize;
 
 use super::events::ChangeEventOptions;
 use super::exclusions::Exclusions;
 use super::raw_section::RawSection;
-use super::{ColumnOptions, RecordFilter};
+use super::table_pattern::{TableObstacle, TablePattern};
+use super::{ColumnOptions, FieldPath, RecordFilter};
 use crate::config::naming::FieldNaming;
 use crate::config::router::RegexRouter;
-use crate::config::template::{PlaceholderValues, TableName};
+use crate::config::template::{NameTemplate, PlaceholderValues, TableName};
 use crate::convert::options::{EpochUnitOption, JdbcSink};
 use crate::decode::text::TextFormat;
 use crate::dialect::mode::Mode;
@@ -22,8 +25,16 @@ use crate::value::{ValueInterpretation, Zone};
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(try_from = "RawSection")]
 pub struct TableMappingSection {
+    /// The index of the mapping among those of its topic. This is not an option.
+    pub(crate) index: usize,
     /// The template of the table's name, `${topic}` by default.
     pub(crate) table: Option<String>,
+    /// That template for the section's topic, if it has a field of the record.
+    pub(crate) table_pattern: Option<Arc<TablePattern>>,
+    /// The one table of that pattern to which this copy of the options applies.
+    pub(crate) named_table: Option<TableName>,
+    /// Why that table is not open, unless it is only waiting to be created.
+    pub(crate) obstacle: Option<TableObstacle>,
     pub(crate) write_mode: WriteMode,
     /// How the rows of `write_mode` are written.
     pub(crate) mode: Mode,
@@ -260,21 +271,64 @@ impl TableMappingSection {
         std::iter::once(&self.when).chain(&self.delete_when)
     }
 
-    /// Returns whether a condition reads the record's value.
-    pub(crate) fn tests_value(&self) -> bool {
-        self.filters().any(RecordFilter::reads_value)
+    /// Returns the field paths that the conditions and the name of the table read.
+    pub(crate) fn tested_paths(&self) -> impl Iterator<Item = &FieldPath> {
+        let in_name = self.table_pattern.iter().flat_map(|pattern| pattern.field_paths());
+        self.filters().flat_map(RecordFilter::field_paths).chain(in_name)
     }
 
-    /// Returns the name of the table for a topic.
+    /// Returns whether a condition or the name of the table reads the record's value.
+    pub(crate) fn tests_value(&self) -> bool {
+        self.filters().any(RecordFilter::reads_value) || self.names_table_by_value()
+    }
+
+    pub(crate) fn names_table_by_value(&self) -> bool {
+        self.table_pattern.as_ref().is_some_and(|pattern| pattern.reads_value())
+    }
+
+    /// Refuses a pattern whose deletes could not name their table.
+    pub(crate) fn check_table_pattern(&self) -> Result<(), String> {
+        let is_lost_in_delete = |path: &&FieldPath| match path {
+            FieldPath::Record(Path::Value(names)) => {
+                !self.is_debezium || names.first().is_none_or(|name| name != "source")
+            }
+            _ => false,
+        };
+        let mut paths = self.table_pattern.iter().flat_map(|pattern| pattern.field_paths());
+
+        // With `delete_when`, a soft delete does not need tombstones.
+        let needs_tombstones = self.delete == Some(TombstoneAction::Tombstone)
+            && !(self.soft.is_some() && self.deletes_by_value());
+        match paths.find(is_lost_in_delete).filter(|_| needs_tombstones) {
+            None => Ok(()),
+            Some(path) => Err(format!(
+                "table has ${{{path}}}, which a delete may lack, so it could not name its table. Use a field of the \
+                 key{} or a header. To ignore tombstones and delete events, which leaves their rows, set delete = \
+                 \"none\"",
+                if self.is_debezium { ", value.source" } else { "" }
+            )),
+        }
+    }
+
+    /// Returns the name of the table for a topic. For a pattern, that is its text.
     pub(crate) fn table(&self, topic: &str) -> Result<TableName, String> {
-        self.table_with(topic, self.pattern.as_ref())
+        self.named_table.clone().map_or_else(|| self.table_with(topic, self.pattern.as_ref()), Ok)
     }
 
     /// Like [`Self::table`], for a topic that matches this pattern of the sink.
     pub(super) fn table_with(&self, topic: &str, pattern: Option<&Pattern>) -> Result<TableName, String> {
+        self.template(topic, pattern).map(|template| template.text())
+    }
+
+    pub(super) fn template(&self, topic: &str, pattern: Option<&Pattern>) -> Result<NameTemplate, String> {
         let renamed = &RegexRouter::rename(&self.routers, topic);
         let topic = PlaceholderValues { original: topic, renamed, pattern };
-        topic.expand(self.table.as_deref().unwrap_or("${topic}"))
+        topic.parse(self.table.as_deref().unwrap_or("${topic}"))
+    }
+
+    /// Returns whether the mapping writes to a table, and neither skips records nor runs a statement.
+    pub(crate) fn has_table(&self) -> bool {
+        self.sql.is_none() && self.write_mode != WriteMode::Skip
     }
 
     /// Returns the column in `unknown_fields = "column:..."`.

@@ -1,17 +1,20 @@
-//! Expands a template such as `table = "sales.${topic[1]}"` into the table name for a topic.
+//! Expands a template such as `table = "sales.${topic[1]}"` into the table name for a topic. The placeholders for
+//! fields of a record remain, and make the name a [pattern](super::table_pattern).
 //!
 //! Invariant: only a dot in the template separates the schema from the table. A dot that comes from the topic
 //! is part of the name, unless its placeholder has the filter `qualified`.
 
 use oncesink_engine::Pattern;
+use oncesink_engine::internal::path::Path;
 
+use super::field_path::FieldPath;
 use super::naming::snake_case;
 
 /// Stands for the unknown topics that match a pattern. It has every part and every capture group.
 pub(crate) const ANY_TOPIC: &str = "<topic>";
 
 /// The name of a table, with an optional schema.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TableName {
     /// The schema. If it is `None`, the database resolves the name like any unqualified name.
     pub schema: Option<String>,
@@ -36,15 +39,91 @@ impl TableName {
     }
 }
 
-/// Expands a table name template for a topic. The error is a message that says what is wrong with the
-/// template.
+/// Expands a table name template for a topic. A placeholder for a field of the record stays in the name. The
+/// error is a message that says what is wrong with the template.
 pub fn expand(template: &str, topic: &str) -> Result<TableName, String> {
-    expand_with_groups(template, topic, None)
+    PlaceholderValues::of(topic).parse(template).map(|template| template.text())
 }
 
-/// Like [`expand`], but the template can also use the capture groups of the pattern that matches the topic.
-fn expand_with_groups(template: &str, topic: &str, pattern: Option<&Pattern>) -> Result<TableName, String> {
-    PlaceholderValues { original: topic, renamed: topic, pattern }.expand(template)
+/// A filter of a placeholder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum NameFilter {
+    Lower,
+    Upper,
+    Underscores,
+    Normalize,
+    SnakeCase,
+    Qualified,
+}
+
+const FILTERS: [(&str, NameFilter); 6] = [
+    ("lower", NameFilter::Lower),
+    ("upper", NameFilter::Upper),
+    ("underscores", NameFilter::Underscores),
+    ("normalize", NameFilter::Normalize),
+    ("snake-case", NameFilter::SnakeCase),
+    ("qualified", NameFilter::Qualified),
+];
+
+impl NameFilter {
+    pub(super) fn apply(self, value: &str) -> String {
+        match self {
+            Self::Lower => value.to_lowercase(),
+            Self::Upper => value.to_uppercase(),
+            Self::Underscores => value.replace('.', "_"),
+            Self::Normalize => value.replace(|next: char| !next.is_ascii_alphanumeric(), "_"),
+            Self::SnakeCase => snake_case(value),
+            Self::Qualified => value.to_owned(),
+        }
+    }
+}
+
+/// A piece of the name of a schema or a table.
+#[derive(Clone, Debug)]
+pub(super) enum NamePiece {
+    /// This text is never empty.
+    Text(String),
+    Field(FieldPath, Vec<NameFilter>),
+}
+
+impl NamePiece {
+    pub(super) fn field(&self) -> Option<(&FieldPath, &[NameFilter])> {
+        if let Self::Field(path, filters) = self { Some((path, filters)) } else { None }
+    }
+
+    /// Returns the text, or the placeholder in its usual spelling. The offset rows store that.
+    fn text(&self) -> String {
+        match self {
+            Self::Text(text) => text.clone(),
+            Self::Field(path, filters) => {
+                let name = |filter| FILTERS.iter().find(|(_, known)| known == filter).map(|(name, _)| *name);
+                let filters = String::from_iter(filters.iter().filter_map(name).flat_map(|name| ["|", name]));
+                format!("${{{path}{filters}}}")
+            }
+        }
+    }
+}
+
+/// A template in which the placeholders for the topic have been replaced.
+#[derive(Clone, Debug)]
+pub(crate) struct NameTemplate {
+    pub(super) schema: Option<Vec<NamePiece>>,
+    pub(super) table: Vec<NamePiece>,
+}
+
+impl NameTemplate {
+    pub(super) fn text(&self) -> TableName {
+        let text = |pieces: &Vec<NamePiece>| pieces.iter().map(NamePiece::text).collect();
+        TableName { schema: self.schema.as_ref().map(text), table: text(&self.table) }
+    }
+
+    pub(super) fn parts(&self) -> impl Iterator<Item = &Vec<NamePiece>> {
+        self.schema.iter().chain([&self.table])
+    }
+
+    pub(super) fn fields(&self) -> impl Iterator<Item = (&FieldPath, &[NameFilter])> {
+        self.parts().flatten().filter_map(NamePiece::field)
+    }
 }
 
 /// What the placeholders of a template refer to.
@@ -57,22 +136,23 @@ pub(crate) struct PlaceholderValues<'t> {
 }
 
 impl<'t> PlaceholderValues<'t> {
-    pub(crate) fn expand(&self, template: &str) -> Result<TableName, String> {
-        let (mut parts, mut rest, mut is_qualified) = (vec![String::new()], template, false);
+    pub(super) fn of(topic: &'t str) -> Self {
+        Self { original: topic, renamed: topic, pattern: None }
+    }
+
+    pub(super) fn parse(&self, template: &str) -> Result<NameTemplate, String> {
+        let (mut parts, mut rest, mut is_qualified) = (vec![Vec::new()], template, false);
         while let Some(next) = rest.find(['.', '$']) {
             let (before, from) = rest.split_at(next);
             append(&mut parts, before);
             if let Some(after) = from.strip_prefix('.') {
-                parts.push(String::new());
+                parts.push(Vec::new());
                 rest = after;
             } else if let Some((text, after)) =
                 from.strip_prefix("${").and_then(|inside| inside.split_once('}'))
             {
-                let (value, splits) = self.filtered(text)?;
-                let mut pieces = value.split(|next| splits && next == '.');
-                append(&mut parts, pieces.next().unwrap_or_default());
-                parts.extend(pieces.map(str::to_owned));
-                (rest, is_qualified) = (after, is_qualified || splits);
+                is_qualified |= self.append_placeholder(&mut parts, text)?;
+                rest = after;
             } else {
                 append(&mut parts, "$");
                 rest = from.get(1..).unwrap_or_default();
@@ -80,16 +160,22 @@ impl<'t> PlaceholderValues<'t> {
         }
         append(&mut parts, rest);
 
-        if parts.iter().any(String::is_empty) {
+        if parts.iter().any(Vec::is_empty) {
             return Err(format!("table = {template:?} gives an empty name for topic {:?}", self.original));
+        }
+        if parts.iter().flatten().all(|piece| piece.field().is_some()) {
+            return Err(format!(
+                "table = {template:?} has no fixed text, so a record could name any table; add a prefix or a \
+                 schema, as in \"ev_${{value.type}}\""
+            ));
         }
 
         // The first of three parts names the database.
         let skipped = usize::from(is_qualified && parts.len() == 3);
         let mut parts = parts.into_iter().skip(skipped);
         match (parts.next(), parts.next(), parts.next()) {
-            (Some(table), None, _) => Ok(TableName { schema: None, table }),
-            (Some(schema), Some(table), None) => Ok(TableName { schema: Some(schema), table }),
+            (Some(table), None, _) => Ok(NameTemplate { schema: None, table }),
+            (Some(schema), Some(table), None) => Ok(NameTemplate { schema: Some(schema), table }),
             _ if is_qualified => {
                 Err(format!("table = {template:?} gives more than three parts for topic {:?}", self.original))
             }
@@ -97,25 +183,45 @@ impl<'t> PlaceholderValues<'t> {
         }
     }
 
-    /// Returns the value of a placeholder such as `topic|lower|underscores`, with its filters applied in
-    /// order, and whether its dots separate the parts of the name.
-    fn filtered(&self, text: &str) -> Result<(String, bool), String> {
+    /// Appends a placeholder such as `topic|lower|underscores`, with its filters applied in order. Returns whether
+    /// its dots separate the parts of the name.
+    fn append_placeholder(&self, parts: &mut Vec<Vec<NamePiece>>, text: &str) -> Result<bool, String> {
         let mut words = text.split('|').map(str::trim);
-        let value = self.placeholder(words.next().unwrap_or_default())?;
-        let splits = words.clone().any(|filter| filter == "qualified");
-        let value = words.try_fold(value.to_owned(), |value, filter| match filter {
-            "lower" => Ok(value.to_lowercase()),
-            "upper" => Ok(value.to_uppercase()),
-            "underscores" => Ok(value.replace('.', "_")),
-            "normalize" => Ok(value.replace(|next: char| !next.is_ascii_alphanumeric(), "_")),
-            "snake-case" => Ok(snake_case(&value)),
-            "qualified" => Ok(value),
-            _ => Err(format!(
-                "unknown filter {filter:?} in ${{{text}}} in table; expected one of: lower, upper, \
-                 underscores, normalize, snake-case, qualified"
-            )),
-        })?;
-        Ok((value, splits))
+        let word = words.next().unwrap_or_default();
+        let filter = |word| {
+            FILTERS.iter().find(|(name, _)| *name == word).map(|(_, filter)| *filter).ok_or_else(|| {
+                let names = FILTERS.map(|(name, _)| name).join(", ");
+                format!("unknown filter {word:?} in ${{{text}}} in table; expected one of: {names}")
+            })
+        };
+        let filters: Vec<NameFilter> = words.map(filter).collect::<Result<_, _>>()?;
+        let splits = filters.contains(&NameFilter::Qualified);
+
+        // A capture group takes precedence over the whole key or value.
+        let is_field = matches!(word.split('.').next(), Some("value" | "key" | "header"));
+        let value = match self.placeholder(word) {
+            Ok(value) => filters.iter().fold(value.to_owned(), |value, filter| filter.apply(&value)),
+            Err(_) if is_field && splits => {
+                return Err(format!(
+                    "${{{text}}} in table: with qualified, a record could choose any schema; write a placeholder \
+                     for each part of the name"
+                ));
+            }
+            Err(_) if is_field => {
+                let path = FieldPath::Record(Path::parse(word).map_err(|why| format!("table: {why}"))?);
+                if let Some(last) = parts.last_mut() {
+                    last.push(NamePiece::Field(path, filters));
+                }
+                return Ok(false);
+            }
+            Err(unknown) => return Err(unknown),
+        };
+
+        for (nth, piece) in value.split(|next| splits && next == '.').enumerate() {
+            parts.extend((nth > 0).then(Vec::new));
+            append(parts, piece);
+        }
+        Ok(splits)
     }
 
     fn placeholder(&self, word: &str) -> Result<&'t str, String> {
@@ -124,12 +230,6 @@ impl<'t> PlaceholderValues<'t> {
             return Ok(topic);
         }
 
-        if matches!(word.split_once('.'), Some(("value" | "key" | "header" | "source", _))) {
-            return Err(format!(
-                "${{{word}}} in table: the table name cannot depend on the record, because tables are checked \
-                 at startup; write a table mapping for each table, and select its records with when"
-            ));
-        }
         let group = |pattern: &Pattern| match original {
             ANY_TOPIC => pattern.group_index(word).map(|_| ANY_TOPIC),
             _ => pattern.group(original, word),
@@ -145,8 +245,8 @@ impl<'t> PlaceholderValues<'t> {
                 None => format!("no pattern in topics matches {original:?}"),
             };
             return Err(format!(
-                "unknown ${{{word}}} in table; expected ${{topic}}, a part such as ${{topic[0]}}, or a capture \
-                 group of the topic's pattern ({groups})"
+                "unknown ${{{word}}} in table; expected a field such as ${{value.type}}, ${{topic}}, a part such as \
+                 ${{topic[0]}}, or a capture group of the topic's pattern ({groups})"
             ));
         };
 
@@ -161,9 +261,9 @@ impl<'t> PlaceholderValues<'t> {
     }
 }
 
-fn append(parts: &mut [String], text: &str) {
-    if let Some(last) = parts.last_mut() {
-        last.push_str(text);
+fn append(parts: &mut [Vec<NamePiece>], text: &str) {
+    if let Some(last) = parts.last_mut().filter(|_| !text.is_empty()) {
+        last.push(NamePiece::Text(text.to_owned()));
     }
 }
 
@@ -184,6 +284,8 @@ mod tests {
             ("${topic|normalize}", "a.b-c", None, "a_b_c"),
             ("x_${topic|qualified}", "a.b", Some("x_a"), "b"),
             ("${topic|qualified|lower}_y", "db.A.B", Some("a"), "b_y"),
+            ("${topic}_${ value.a.b | lower }", "a", None, "a_${value.a.b|lower}"),
+            ("t_${header.x.y}.${key}", "a", Some("t_${header.x.y}"), "${key}"),
             ("cost$", "a", None, "cost$"),
             ("é.ü", "a", Some("é"), "ü"),
         ] {
@@ -196,7 +298,8 @@ mod tests {
     fn capture_groups_and_filters_are_expanded() {
         let topics = oncesink_engine::Topics::parse([r"^cdc-(?<db>[^.]+)\.(.*?)(-v2)?$"]).unwrap();
         let topic = "cdc-Shop.dbo.OrderLines";
-        let name = |template| expand_with_groups(template, topic, topics.pattern_of(topic));
+        let values = PlaceholderValues { pattern: topics.pattern_of(topic), ..PlaceholderValues::of(topic) };
+        let name = |template| values.parse(template).map(|template| template.text());
         for (template, schema, table) in [
             ("${2}", None, "dbo.OrderLines"),
             ("${db}.${2|underscores}", Some("Shop"), "dbo_OrderLines"),
@@ -220,8 +323,11 @@ mod tests {
             ("a.b.c", "more than one dot"),
             ("", "gives an empty name"),
             ("a.", "gives an empty name"),
-            ("${value.kind}", "the table name cannot depend on the record"),
-            ("${key}", "unknown ${key}"),
+            ("${value.kind}", "has no fixed text"),
+            ("${header.a}.${key}", "has no fixed text"),
+            ("t_${value.kind|qualified}", "a record could choose any schema"),
+            ("t_${header}", "unknown path"),
+            ("t_${offset}", "unknown ${offset}"),
             ("${1}", "no pattern in topics matches \"orders\""),
             ("${topic|small}", "unknown filter \"small\""),
             ("${topic[9]}", "has no part 9"),

@@ -246,6 +246,11 @@ impl<'i, 'b: 'i> FilterInput<'i, 'b> {
         })
     }
 
+    /// Returns the text of the string, number or boolean at a path.
+    pub(super) fn text_at(self, place: &FieldPath) -> Result<Option<Cow<'i, str>>, RecordError> {
+        Ok(self.find(place)?.and_then(|found| found.into_text(self.is_debezium)))
+    }
+
     /// Returns the field at a path, unless it is missing or null.
     fn find(self, place: &FieldPath) -> Result<Option<FoundField<'i>>, RecordError> {
         let Self { record, value, key, .. } = self;

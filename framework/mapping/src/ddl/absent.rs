@@ -25,6 +25,8 @@ impl<T: Table> TableFactory<T> {
         section: TableMappingSection,
         name: TableName,
     ) -> Result<TableRoute<T>, String> {
+        section.check_table_pattern()?;
+
         let TableMappingSection { delete, zone, unknown_fields, rows, .. } = section.clone();
         let unknown_fields =
             Some(unknown_fields).filter(|word| *word == UnknownFields::Ignore).unwrap_or_default();
@@ -59,7 +61,7 @@ impl<T: Table> TableFactory<T> {
         }
 
         (mapping.absent, mapping.table_factory) = (Some(name), Some(self));
-        Ok(TableRoute::Write(Box::new(mapping)))
+        Ok(mapping.into())
     }
 }
 
@@ -86,9 +88,14 @@ impl<T: Table> RowStep<'_, '_, T> {
     /// has a schema, the sink then creates the table and retries, so only rows without a schema stay bad.
     #[cold]
     pub(crate) fn without_table(&self) -> RecordResult {
-        if !self.needs_table() {
+        // A stand-in has no table because the record names none, which a delete needs too.
+        if !self.needs_table() && !self.mapping.is_stand_in() {
             return Ok(());
         }
+        if let Some(bad) = self.mapping.without_named_table(self.input.tested) {
+            return Err(bad);
+        }
+
         let mut message = format!("table {} does not exist yet", self.mapping.table.display());
         if self.row_schema().is_none() {
             message += &format!(
@@ -111,7 +118,11 @@ impl<T: Table> TopicRoutes<T> {
     /// Returns a warning if the records have rows for mappings that need a schema, but none of those rows has
     /// one.
     pub(crate) fn without_schema(&self, records: &[Record<'_>]) -> Option<Diagnostic> {
-        let needs = |mapping: &Mapping<T>| mapping.absent.is_some() || mapping.section.adds_columns;
+        // A pattern can have tables that were created by hand, and its missing ones are reported by their records.
+        let needs = |mapping: &Mapping<T>| match mapping.section.table_pattern {
+            Some(_) => mapping.absent.is_none() && mapping.section.adds_columns,
+            None => mapping.absent.is_some() || mapping.section.adds_columns,
+        };
         self.mappings().find(|mapping| needs(mapping))?;
 
         let arena = RecordArena::default();

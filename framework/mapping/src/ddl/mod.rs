@@ -9,6 +9,7 @@ pub(crate) mod advice;
 pub(crate) mod columns;
 pub(crate) mod generated_key;
 pub(crate) mod limits;
+mod members;
 pub(crate) mod needed;
 mod new_columns;
 mod old_rows;
@@ -31,6 +32,7 @@ use self::columns::ColumnTypeEvidence;
 use self::new_columns::CopyAddition;
 use self::sql::{NewColumn, TableLayout};
 use crate::batch::encode::TopicMappings;
+use crate::config::table_pattern::TableObstacle;
 use crate::config::template::TableName;
 use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
@@ -55,15 +57,25 @@ type SeenSchemas = (usize, [Option<*const Schema>; 2]);
 
 impl<T: Table> TopicMappings<T> {
     /// Returns the tables of a topic that the sink may create or add columns to.
+    /// A pattern creates its tables by other means, so it and its tables count only as ones that get columns.
     pub(crate) fn managed(&self, topic: &str) -> Vec<Managed> {
-        let mappings = self.all_of(topic).unwrap_or_default().into_iter();
-        let managed = mappings.filter(|mapping| mapping.section.manages()).map(|mapping| Managed {
-            topic: topic.to_owned(),
-            table: mapping.table.display(),
-            creates: mapping.section.creates,
-            exists: mapping.absent.is_none(),
-        });
-        managed.collect()
+        let managed = |mapping: &Mapping<T>| {
+            let section = &mapping.section;
+            let is_listed = match &section.named_table {
+                None => section.manages(),
+                // A reset must learn which members are gone.
+                Some(_) => section.obstacle == Some(TableObstacle::Dropped),
+            };
+            let gets_columns = section.adds_columns && mapping.absent.is_none();
+
+            (is_listed || gets_columns).then(|| Managed {
+                topic: topic.to_owned(),
+                table: mapping.table.display(),
+                creates: section.creates && section.table_pattern.is_none(),
+                exists: mapping.absent.is_none() || mapping.is_stand_in(),
+            })
+        };
+        self.topic(topic).into_iter().flat_map(TopicRoutes::mappings).filter_map(managed).collect()
     }
 
     /// Returns the DDL that these records need, and the mappings that result from it. It fails only if some
@@ -100,12 +112,13 @@ impl<T: Table> TopicMappings<T> {
         let arena = RecordArena::default();
         let (mut router, mut seen) = (RecordRouter::new(topic, &arena), Vec::new());
         for (nth, record) in records.iter().enumerate() {
-            let (mut needs, mut written) = (Vec::new(), Vec::new());
+            let (mut layouts, mut written) = (Vec::new(), Vec::new());
             // Errors are ignored here, because a bad record is reported when it is written.
             let _ = router.route(record, &mut |step| {
-                if step.needs_table() && is_new(step, &mut seen) {
+                if step.needs_table() && has_new_schema(step, &mut seen) {
                     let table = step.mapping.table.display();
-                    needs.extend(topic.need(step, step.mapping.section.has_rows || filled.contains(&table)));
+                    let has_rows = step.mapping.section.has_rows || filled.contains(&table);
+                    layouts.extend(topic.required_layout(step, has_rows));
                     written.extend((step.action == RowAction::Write).then_some(table));
                 }
                 Ok(())
@@ -113,8 +126,8 @@ impl<T: Table> TopicMappings<T> {
 
             // Create tables first, because a new table may take fields for which another table would
             // otherwise get columns.
-            needs.sort_by_key(|need| need.mapping.absent.is_none());
-            match needs.into_iter().next().map(|need| self.generate_ddl(need, table_factory, record)) {
+            layouts.sort_by_key(|layout| layout.mapping.absent.is_none());
+            match layouts.into_iter().next().map(|layout| self.generate_ddl(layout, table_factory, record)) {
                 Some(Ok((alteration, next))) => return Some((nth, alteration, next)),
                 Some(Err(failure)) => _ = refusal.get_or_insert(failure),
                 None => filled.extend(written),
@@ -131,8 +144,8 @@ impl<T: Table> TopicMappings<T> {
         table_factory: TableFactory<T>,
         record: &Record<'_>,
     ) -> Result<(TableAlteration, Self), Failure> {
-        let (table, quoted, dialect) = (mapping.table.display(), mapping.table.sql(), table_factory.dialect);
         let layout = layout.map_err(|why| {
+            let table = mapping.table.display();
             let at = format!("{}/{}@{}", record.topic(), record.partition(), record.offset());
             Failure::new(
                 Class::SickObject,
@@ -140,26 +153,8 @@ impl<T: Table> TopicMappings<T> {
             )
         })?;
 
-        let (sql, result) = match &mapping.absent {
-            Some(name) => {
-                let mut sql = layout.create(name, dialect);
-                if mapping.section.requires_primary_key {
-                    sql = generated_key::with_primary_key(&sql, dialect);
-                }
-                (sql, (table_factory.table)(&layout.declared(name, dialect)))
-            }
-            None => {
-                let more = layout.declared(&TableName { schema: None, table: table.clone() }, dialect);
-                (
-                    layout.add(&quoted, dialect),
-                    (table_factory.extended)(&mapping.table, (table_factory.table)(&more)),
-                )
-            }
-        };
-
-        let alteration = TableAlteration { table, quoted, creates: mapping.absent.is_some(), sql };
-        let existing: Vec<&str> = mapping.table.columns().iter().map(|column| column.name.as_str()).collect();
-        if let Some(why) = limits::refusal(&layout, mapping.absent.as_ref(), &existing, dialect) {
+        let (alteration, result) = mapping.alteration(&layout, table_factory);
+        if let Some(why) = mapping.refusal(&layout, table_factory) {
             return Err(alteration.refused(why));
         }
 
@@ -183,28 +178,69 @@ impl<T: Table> TopicMappings<T> {
 
     /// Returns a copy of the mappings in which `new` replaces the table with the same name.
     fn with_table(&self, new: &Arc<T>, table_factory: TableFactory<T>) -> Result<Self, String> {
-        let again = |taker: &TableRoute<T>| match taker {
-            TableRoute::Skip(when) => Ok(TableRoute::Skip(when.clone())),
-            TableRoute::Write(old) => match (old.written_section().clone(), &old.absent) {
-                (section, _) if !old.is_statement() && old.table.display() == new.display() => {
-                    table_factory.recompile(old, section, Arc::clone(new)).map(TableRoute::from)
+        let name = new.display();
+        let recompile = |route: &TableRoute<T>| {
+            let Some(old) = route.mapping() else { return Ok(route.clone()) };
+            let section = || old.written_section().clone();
+            let has_table =
+                !old.is_statement() && old.section.obstacle.is_none() && old.table.display() == name;
+
+            match &old.absent {
+                _ if has_table => {
+                    table_factory.recompile(old, section(), Arc::clone(new)).map(TableRoute::from)
                 }
-                (section, Some(name)) => table_factory.map_absent_table(section, name.clone()),
-                (section, None) => {
-                    table_factory.recompile(old, section, Arc::clone(old.real_table())).map(TableRoute::from)
-                }
-            },
+                // A pattern can have a thousand tables.
+                _ if old.section.table_pattern.is_some() => Ok(route.clone()),
+                Some(name) => table_factory.map_absent_table(section(), name.clone()),
+                None => table_factory
+                    .recompile(old, section(), Arc::clone(old.real_table()))
+                    .map(TableRoute::from),
+            }
         };
+
         let mut mappings = Self::default();
         for (name, topic) in &self.by_topic {
-            mappings.add_sections(name, topic.sections.iter().map(again).collect::<Result<_, _>>()?);
+            mappings.add_sections(name, topic.sections.iter().map(recompile).collect::<Result<_, _>>()?);
         }
         Ok(mappings)
     }
 }
 
+impl<T: Table> Mapping<T> {
+    /// Returns whether the table is missing, and nothing is known to keep it from being created.
+    fn is_to_be_created(&self) -> bool {
+        self.absent.is_some() && !self.is_stand_in() && self.section.obstacle.is_none()
+    }
+
+    /// Returns the statements that create the table or add these columns to it, and the resulting table.
+    fn alteration(&self, layout: &TableLayout, factory: TableFactory<T>) -> (TableAlteration, T) {
+        let (table, quoted, dialect) = (self.table.display(), self.table.sql(), factory.dialect);
+
+        let (sql, result) = match &self.absent {
+            Some(name) => {
+                let mut sql = layout.create(name, dialect);
+                if self.section.requires_primary_key {
+                    sql = generated_key::with_primary_key(&sql, dialect);
+                }
+                (sql, (factory.table)(&layout.declared(name, dialect)))
+            }
+            None => {
+                let added = layout.declared(&TableName { schema: None, table: table.clone() }, dialect);
+                (layout.add(&quoted, dialect), (factory.extended)(&self.table, (factory.table)(&added)))
+            }
+        };
+        (TableAlteration { table, quoted, creates: self.absent.is_some(), sql }, result)
+    }
+
+    /// Returns why the database would refuse those statements.
+    fn refusal(&self, layout: &TableLayout, factory: TableFactory<T>) -> Option<String> {
+        let existing = Vec::from_iter(self.table.columns().iter().map(|column| column.name.as_str()));
+        limits::refusal(layout, self.absent.as_ref(), &existing, factory.dialect)
+    }
+}
+
 /// Returns whether a row has a schema that differs from those of the recent rows.
-fn is_new<T: Table>(step: &RowStep<'_, '_, T>, seen: &mut Vec<SeenSchemas>) -> bool {
+fn has_new_schema<T: Table>(step: &RowStep<'_, '_, T>, seen: &mut Vec<SeenSchemas>) -> bool {
     const COMPARED: usize = 64;
     let key = step.input.key.as_ref().ok().and_then(|key| key.at(&[])?.schema);
     let types = [step.row_schema(), key].map(|schema| schema.map(std::ptr::from_ref));
@@ -220,15 +256,21 @@ fn is_new<T: Table>(step: &RowStep<'_, '_, T>, seen: &mut Vec<SeenSchemas>) -> b
 }
 
 impl<T: Table> TopicRoutes<T> {
-    /// Returns nothing for columns that need a decision, so that their record stays bad.
-    fn need(&self, step: &RowStep<'_, '_, T>, has_rows: bool) -> Option<RequiredTableLayout<'_, T>> {
+    /// Returns the table or the columns that a step lacks. It returns nothing for columns that need a decision, so
+    /// that their record stays bad.
+    fn required_layout(
+        &self,
+        step: &RowStep<'_, '_, T>,
+        has_rows: bool,
+    ) -> Option<RequiredTableLayout<'_, T>> {
         let mapping = self.sections[step.section].mapping()?;
-        if step.element > Some(0) {
+        if step.element > Some(0) || (mapping.absent.is_some() && !mapping.is_to_be_created()) {
             return None;
         }
+
         if mapping.absent.is_some() {
             let mut inputs = column_inputs(mapping);
-            inputs.gather(step);
+            inputs.add_row_of(step);
             return Some(RequiredTableLayout { mapping, layout: inputs.table(), warning: None });
         }
 
@@ -256,7 +298,7 @@ impl<T: Table> RowStep<'_, '_, T> {
     fn columns_to_add(&self) -> Option<Result<Vec<NewColumn>, String>> {
         let mapping = Some(self.mapping).filter(|mapping| mapping.section.adds_columns)?;
         let mut inputs = column_inputs(mapping);
-        inputs.gather(self);
+        inputs.add_row_of(self);
 
         let columns = inputs.added(mapping.table.columns(), &|name| self.is_field_used_elsewhere(name));
         Some(columns).filter(|columns| !columns.as_ref().is_ok_and(Vec::is_empty))
@@ -264,17 +306,20 @@ impl<T: Table> RowStep<'_, '_, T> {
 }
 
 impl<'s> ColumnTypeEvidence<'s> {
-    fn gather<'b: 's, T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+    /// Adds the row, the value and the key of a step, and notes which of the row's fields need no column.
+    fn add_row_of<'b: 's, T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
         self.rows.extend(step.row());
         self.values.extend(step.input.value.map(|value| value.node()));
         self.keys.extend(step.input.key.as_ref().ok().and_then(|key| key.at(&[])));
         if !step.is_at_top() {
             return;
         }
+
         let paths_of_rows = step.input.mappings().filter_map(|(_, other)| other.section.rows.as_ref());
         for rows in paths_of_rows.filter(|rows| !rows.is_empty()) {
             self.elsewhere.add(rows);
         }
+
         // The metadata fields that a source adds to a flattened event are not columns of its table.
         let section = self.section;
         let members = step.input.value.filter(|_| section.is_debezium).and_then(|value| value.members().ok());

@@ -4,9 +4,11 @@
 //! Invariant: the statements work in the order in which they are returned, even if topics share a table. What a
 //! sink creates or adds by itself is left out.
 
+use std::any::Any;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
+use oncesink_engine::internal::members::NamedTable;
 use oncesink_engine::internal::names;
 use oncesink_engine::internal::sink::RecordJudgement;
 use oncesink_engine::{BadRecord, Diagnostic, Reason, Record};
@@ -14,13 +16,14 @@ use oncesink_engine::{BadRecord, Diagnostic, Reason, Record};
 use super::advice::ColumnAdvice;
 use super::columns::ColumnTypeEvidence;
 use super::new_columns::CopyAddition;
+use super::sample::SampledLayout;
 use super::sql::{NewColumn, TableLayout, comment};
 use super::survey::{ColumnSurvey, FieldSurvey};
 use super::{column_inputs, generated_key, limits, unfilled};
 use crate::batch::encode::TopicMappings;
 use crate::config::naming::suggests_identifier;
 use crate::config::template::TableName;
-use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
+use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig};
 use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
@@ -42,7 +45,13 @@ pub struct ExistingPrimaryKey {
 }
 
 /// The tables of a sink, together with the statements that the records seen so far need.
-pub trait DdlPlan: Send + Sync {
+pub trait DdlPlan: Any + Send + Sync {
+    /// Returns the tables that these records name, and that [`read_named_tables`] must look up before the plan
+    /// covers the records.
+    ///
+    /// [`read_named_tables`]: crate::offline::read_named_tables
+    fn named_tables(&self, topic: &str, records: &[Record<'_>]) -> Vec<NamedTable>;
+
     /// Returns the columns of the table that the configuration calls `table`, or `None` if it does not exist.
     fn columns(&self, table: &str) -> Option<Vec<Column>>;
 
@@ -84,42 +93,26 @@ pub trait DdlPlan: Send + Sync {
     ) -> Result<Vec<Box<dyn FieldSurvey>>, String>;
 }
 
-/// Returns a plan without statements. `vacancies` has the qualified name of each table that the database
-/// lacks, and `filled_copies` the copies that have rows.
-pub(crate) fn empty_plan<T: Table>(
-    factory: TableFactory<T>,
-    config: ConfiguredTableMappings,
-    requires_primary_key: bool,
-    tables: HashMap<TableName, Arc<T>>,
-    vacancies: HashMap<TableName, TableName>,
-    filled_copies: HashSet<TableName>,
-) -> Box<dyn DdlPlan> {
-    Box::new(PlannedTables {
-        factory,
-        config: Arc::new(config),
-        requires_primary_key,
-        tables,
-        vacancies,
-        filled_copies,
-        additions: Vec::new(),
-        advice: BTreeMap::new(),
-        removed_problems: HashSet::new(),
-    })
-}
-
+/// Returns the table of a mapping, unless it has none or a whole pattern of them.
 pub(crate) fn table_name(section: &TableMappingSection, topic: &str) -> Option<TableName> {
-    section.table(topic).ok().filter(|_| section.sql.is_none() && section.write_mode != WriteMode::Skip)
+    let is_one_table = section.table_pattern.is_none() || section.named_table.is_some();
+    section.table(topic).ok().filter(|_| section.has_table() && is_one_table)
 }
 
-struct PlannedTables<T> {
+/// Implements [`DdlPlan`].
+pub(crate) struct PlannedTables<T> {
     factory: TableFactory<T>,
-    config: Arc<ConfiguredTableMappings>,
+    pub(crate) config: Arc<ConfiguredTableMappings>,
     requires_primary_key: bool,
+    /// Whether the sink creates no further tables for its patterns.
+    pub(crate) has_reached_limit: bool,
     /// The tables as they are after the additions, by their names in the configuration.
-    tables: HashMap<TableName, Arc<T>>,
-    /// The qualified name of each table that the database lacks.
-    vacancies: HashMap<TableName, TableName>,
-    filled_copies: HashSet<TableName>,
+    pub(crate) tables: HashMap<TableName, Arc<T>>,
+    /// The qualified name of each table that the database lacks. A table of a pattern that is in neither map
+    /// cannot be written, and gets no statement.
+    pub(crate) vacancies: HashMap<TableName, TableName>,
+    /// The copies that have rows.
+    pub(crate) filled_copies: HashSet<TableName>,
     /// The statements that create tables and add columns.
     additions: Vec<String>,
     /// The advice for each column that some value does not fit, by its qualified name.
@@ -132,6 +125,12 @@ struct PlannedTables<T> {
 type ProblemKind = (String, String, Reason);
 
 impl<T: Table> DdlPlan for PlannedTables<T> {
+    fn named_tables(&self, topic: &str, records: &[Record<'_>]) -> Vec<NamedTable> {
+        // A mistake in the mappings is reported when the plan is extended.
+        let mappings = self.factory.without_tables(&self.config, topic, &[], &|_| Vec::new());
+        mappings.map(|mappings| mappings.named_tables(records)).unwrap_or_default()
+    }
+
     fn columns(&self, table: &str) -> Option<Vec<Column>> {
         Some(self.table_named(table)?.columns().to_vec())
     }
@@ -160,12 +159,24 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
             removed_problems: self.removed_problems.clone(),
             ..*self
         };
-        let can_continue = plan.add_configured(topic, records)?;
-        if can_continue && are_waiting {
-            // Each mapping is compiled anew, because it must see the columns that the previous one has added.
-            for index in 0..self.config.sections(topic).len() {
-                plan.make_room(topic, index, records)?;
-            }
+
+        let primary_key = |name: &TableName| self.tables.get(name).map(|table| table.primary_key());
+        let mappings = self
+            .factory
+            .without_tables(&self.config, topic, records, &|name| primary_key(name).unwrap_or_default())?;
+        let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
+        let with_records = routes.mappings_with_records(records);
+
+        let mut can_continue = true;
+        for (mapping, records) in &with_records {
+            // A table of a pattern holds only its own records.
+            can_continue &= plan.add_configured(topic, routes, mapping, records)
+                || mapping.section.table_pattern.is_some();
+        }
+
+        // Each mapping is compiled anew, because it must see the columns that the previous one has added.
+        for (mapping, records) in with_records.iter().filter(|_| can_continue && are_waiting) {
+            plan.make_room(topic, (mapping.section.index, mapping.section.named_table.as_ref()), records)?;
         }
         Ok(Box::new(plan))
     }
@@ -176,7 +187,7 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
     }
 
     fn judge(&self, topic: &str, records: &[Record<'_>]) -> Option<Vec<RecordJudgement>> {
-        let mappings = self.compile(topic).ok()?;
+        let mappings = self.compile(topic, records).ok()?;
         let foreseen = mappings.foresee(records).ok()?;
         let mappings = foreseen.map_or(mappings, |foreseen| foreseen.sink);
 
@@ -187,7 +198,7 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
 
     fn unfilled_column_warnings(&self, topic: &str, records: &[Record<'_>]) -> Vec<Diagnostic> {
         // The check of the target reports a mapping that does not fit its table.
-        let Ok(mappings) = self.compile(topic) else { return Vec::new() };
+        let Ok(mappings) = self.compile(topic, records) else { return Vec::new() };
         mappings.topic(topic).map(|routes| unfilled::warnings(routes, records)).unwrap_or_default()
     }
 
@@ -206,7 +217,7 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
             return Ok(Vec::new());
         }
 
-        let mappings = self.compile(topic)?;
+        let mappings = self.compile(topic, records)?;
         let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
         let surveys =
             routes.mappings().filter_map(|mapping| ColumnSurvey::new(routes, mapping, records, promoted));
@@ -220,46 +231,68 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
 }
 
 impl<T: Table> PlannedTables<T> {
-    /// Adds the tables and columns that the configuration names, and without which the sink cannot start.
+    /// Returns a plan without tables and statements.
+    pub(crate) fn new(
+        factory: TableFactory<T>,
+        config: ConfiguredTableMappings,
+        requires_primary_key: bool,
+    ) -> Self {
+        Self {
+            factory,
+            config: Arc::new(config),
+            requires_primary_key,
+            has_reached_limit: false,
+            tables: HashMap::new(),
+            vacancies: HashMap::new(),
+            filled_copies: HashSet::new(),
+            additions: Vec::new(),
+            advice: BTreeMap::new(),
+            removed_problems: HashSet::new(),
+        }
+    }
+
+    /// Adds the table or the columns that a mapping names, and without which it cannot write.
     ///
     /// If their types cannot be inferred, adds a comment with the reason and returns `false`. The caller must
     /// then stop, because a mapping does not compile without its columns.
-    fn add_configured(&mut self, topic: &str, records: &[Record<'_>]) -> Result<bool, String> {
-        let mut can_continue = true;
-        let primary_key = |name: &TableName| self.tables.get(name).map(|table| table.primary_key());
-        let mappings = self
-            .factory
-            .without_tables(&self.config, topic, &|name| primary_key(name).unwrap_or_default())?;
-        let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
+    fn add_configured(
+        &mut self,
+        topic: &str,
+        routes: &TopicRoutes<T>,
+        mapping: &Mapping<T>,
+        records: &[Record<'_>],
+    ) -> bool {
+        let section = &mapping.section;
+        let Some(name) = table_name(section, topic) else { return true };
+        let missing = self.tables.get(&name).map(|table| missing_columns(section, &**table));
 
-        for mapping in routes.mappings() {
-            let Some(name) = table_name(&mapping.section, topic) else { continue };
-            let missing = self.tables.get(&name).map(|table| missing_columns(&mapping.section, &**table));
-            if missing.as_ref().map_or(mapping.section.creates, Vec::is_empty) {
-                continue;
-            }
+        let is_named = section.named_table.is_some();
+        let needs_nothing = if is_named { !self.vacancies.contains_key(&name) } else { section.creates };
+        if missing.as_ref().map_or(needs_nothing, Vec::is_empty) {
+            return true;
+        }
 
-            let mut layout = match self.factory.sampled_layout(routes, mapping, records) {
-                Ok(Some(sampled)) => sampled.layout,
-                Ok(None) => continue,
+        let SampledLayout { mut layout, lacks_schema } =
+            match self.factory.sampled_layout(routes, mapping, records) {
+                Ok(Some(sampled)) => sampled,
+                Ok(None) => return true,
                 Err(why) => {
                     let table = name.display();
                     let sentence = format!("No SQL is proposed for table {table} of topic {topic}: {why}.");
                     self.additions.push(comment(&sentence));
-                    can_continue = false;
-                    continue;
+                    return false;
                 }
             };
 
-            match missing {
-                Some(missing) => {
-                    layout.columns.retain(|column| missing.contains(&column.name));
-                    self.add_columns(&name, layout.columns);
-                }
-                None => self.create_table(name, &layout),
+        match missing {
+            Some(missing) => {
+                layout.columns.retain(|column| missing.contains(&column.name));
+                self.add_columns(&name, layout.columns);
             }
+            None if section.creates && !lacks_schema && !self.has_reached_limit => {}
+            None => self.create_table(name, &layout),
         }
-        Ok(can_continue)
+        true
     }
 
     fn table_named(&self, table: &str) -> Option<&T> {
@@ -289,15 +322,24 @@ impl<T: Table> PlannedTables<T> {
         *table = Arc::new((self.factory.extended)(table, added));
     }
 
-    fn compile(&self, topic: &str) -> Result<TopicMappings<T>, String> {
-        self.factory.compile_with(&self.config, topic, &|name, _| Ok(self.tables.get(name).cloned()))
+    fn compile(&self, topic: &str, records: &[Record<'_>]) -> Result<TopicMappings<T>, String> {
+        self.factory.compile_with(&self.config, topic, records, &|name, _| Ok(self.tables.get(name).cloned()))
     }
 
-    /// Adds and widens the columns that the records need in the table of one mapping.
-    fn make_room(&mut self, topic: &str, index: usize, records: &[Record<'_>]) -> Result<(), String> {
-        let mappings = self.compile(topic)?;
+    /// Adds and widens the columns that the records need in the table of one mapping, which is given by its index
+    /// and, for a pattern, by that table.
+    fn make_room(
+        &mut self,
+        topic: &str,
+        wanted: (usize, Option<&TableName>),
+        records: &[Record<'_>],
+    ) -> Result<(), String> {
+        let mappings = self.compile(topic, records)?;
         let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
-        let mapping = routes.sections[index].mapping().filter(|mapping| mapping.absent.is_none());
+        let mapping = routes.mappings().find(|mapping| {
+            (mapping.section.index, mapping.section.named_table.as_ref()) == wanted
+                && mapping.absent.is_none()
+        });
         let Some(mapping) = mapping else { return Ok(()) };
         let Some(name) = table_name(&mapping.section, topic) else { return Ok(()) };
 

@@ -1,6 +1,8 @@
 //! Generates `CREATE TABLE` statements for table mappings from a sample of records, for the user to review
 //! and run.
 
+use std::borrow::Cow;
+
 use oncesink_engine::Record;
 
 use super::sql::TableLayout;
@@ -8,7 +10,7 @@ use super::{column_inputs, limits};
 use crate::batch::encode::TopicMappings;
 use crate::config::naming::suggests_identifier;
 use crate::config::template::TableName;
-use crate::config::{ConfiguredTableMappings, TableSinkConfig, WriteMode};
+use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
 use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
@@ -25,7 +27,25 @@ const SAMPLED: &str =
 /// The table that a sample suggests for a mapping.
 pub(super) struct SampledLayout {
     pub(super) layout: TableLayout,
-    lacks_schema: bool,
+    pub(super) lacks_schema: bool,
+}
+
+impl<T: Table> TopicRoutes<T> {
+    /// Returns each mapping that has a table of its own, with the records that may concern it. None of the tables
+    /// must be open.
+    pub(super) fn mappings_with_records<'s, 'r>(
+        &self,
+        records: &'s [Record<'r>],
+    ) -> Vec<(&Mapping<T>, Cow<'s, [Record<'r>]>)> {
+        let mut by_table = self.records_by_table(records);
+        let mut records_of = |section: &TableMappingSection| match &section.table_pattern {
+            None => Some(Cow::Borrowed(records)),
+            Some(pattern) => by_table.remove(&(pattern.index, section.named_table.clone()?)).map(Cow::Owned),
+        };
+
+        let mappings = self.mappings().filter(|mapping| !mapping.is_statement());
+        mappings.filter_map(|mapping| Some((mapping, records_of(&mapping.section)?))).collect()
+    }
 }
 
 impl<T: Table> TableFactory<T> {
@@ -36,12 +56,13 @@ impl<T: Table> TableFactory<T> {
         topic: &str,
         records: &[Record<'_>],
     ) -> Result<Vec<(String, String)>, String> {
-        let mappings = self.without_tables(keys, topic, &|_| Vec::new())?;
+        let mappings = self.without_tables(keys, topic, records, &|_| Vec::new())?;
         let topic = mappings.topic(topic).map_err(|failure| failure.message)?;
+
         let mut tables = Vec::new();
-        for mapping in topic.mappings().filter(|mapping| !mapping.is_statement()) {
+        for (mapping, records) in topic.mappings_with_records(records) {
             let Some(name) = &mapping.absent else { continue };
-            let sampled = self.sampled_layout(topic, mapping, records);
+            let sampled = self.sampled_layout(topic, mapping, &records);
             let sampled = sampled.map_err(|why| format!("table {}: {why}", name.display()))?;
             let Some(SampledLayout { layout, lacks_schema }) = sampled else { continue };
             let mut text = limits::refusal_comment(&layout, Some(name), &[], self.dialect);
@@ -57,24 +78,29 @@ impl<T: Table> TableFactory<T> {
         self,
         keys: &ConfiguredTableMappings,
         topic: &str,
+        records: &[Record<'_>],
         primary_key: &dyn Fn(&TableName) -> Vec<String>,
     ) -> Result<TopicMappings<T>, String> {
-        let mut takers = Vec::new();
-        for (name, mut section) in keys.sections(topic) {
-            let taker = match section.write_mode {
-                WriteMode::Skip => Ok(TableRoute::Skip(section.when)),
-                _ => section.table(topic).and_then(|table| {
-                    if section.key.is_empty() && section.mode.folds() {
-                        section.key = primary_key(&table);
-                    }
-                    self.map_absent_table(section, table)
-                }),
-            };
-            takers.push(taker.map_err(|why| format!("{name}: {why}"))?);
+        let compile = |mut section: TableMappingSection| {
+            if section.write_mode == WriteMode::Skip {
+                return Ok(TableRoute::Skip(section.when));
+            }
+
+            let table = section.table(topic)?;
+            if section.key.is_empty() && section.mode.folds() {
+                section.key = primary_key(&table);
+            }
+            self.map_absent_table(section, table)
+        };
+
+        let mut routes = Vec::new();
+        for (name, section) in keys.sections(topic) {
+            routes.push(compile(section).map_err(|why| format!("{name}: {why}"))?);
         }
+
         let mut mappings = TopicMappings::default();
-        mappings.add_sections(topic, takers);
-        Ok(mappings)
+        mappings.add_sections(topic, routes);
+        mappings.with_tables_of(topic, records, compile)
     }
 
     /// Returns the table for one mapping, or `None` if no record has a row for it.
@@ -98,7 +124,7 @@ impl<T: Table> TableFactory<T> {
                     // be returned.
                     let read = step.input.value.filter(|_| step.is_at_top()).map(|value| value.object());
                     read.transpose().map_err(|error| error.into_bad_record(record))?;
-                    inputs.gather(step);
+                    inputs.add_row_of(step);
                 }
                 Ok(())
             });

@@ -23,7 +23,8 @@ impl TableMappingSection {
     }
 
     fn takes_one_source_table(&self) -> bool {
-        self.when.fixed_paths().any(|place| match place {
+        let in_name = self.table_pattern.iter().flat_map(|pattern| pattern.fixed_paths());
+        self.when.fixed_paths().chain(in_name).any(|place| match place {
             FieldPath::Record(Path::Value(path)) => {
                 let is_table = |name: &str| matches!(name, "table" | "collection");
                 match path.as_slice() {

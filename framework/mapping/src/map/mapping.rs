@@ -367,6 +367,7 @@ impl<T: Table> Mapping<T> {
         let version = self.merge.version.and_then(|column| self.sources[column].as_ref());
         self.section.is_debezium
             && (self.section.when.reads_value()
+                || self.section.names_table_by_value()
                 || self.takes_delete_key_from_before
                 || version.is_some_and(|source| !source.is_outside_value()))
     }

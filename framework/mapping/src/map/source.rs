@@ -7,7 +7,7 @@ use super::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy, column_of};
 use super::matcher::NameMatcher;
 use super::projection::Projection;
 use crate::config::naming::FieldNaming;
-use crate::config::{ColumnOptions, FieldPath, KeyFrom, NullRowsAction, RecordFilter, TableMappingSection};
+use crate::config::{ColumnOptions, FieldPath, KeyFrom, NullRowsAction, TableMappingSection};
 use crate::convert::options::ValueConversion;
 use crate::decode::debezium::DELETED;
 use crate::dialect::capability::Class;
@@ -247,7 +247,7 @@ impl<T: Table> Mapping<T> {
     fn project_option_paths(&mut self, section: &TableMappingSection) {
         section.rows.iter().filter(|path| !path.is_empty()).for_each(|path| self.outer_projection.add(path));
 
-        for field_path in section.filters().flat_map(RecordFilter::field_paths) {
+        for field_path in section.tested_paths() {
             match field_path {
                 FieldPath::Record(Path::Key(path)) if !path.is_empty() => self.key_projection.add(path),
                 _ => {}
@@ -475,7 +475,16 @@ impl<T: Table> Mapping<T> {
                 .flat_map(ColumnSource::each)
                 .all(|source| source.is_outside_value() || is_raw(source))
         };
-        self.has(&whole)
+        // A record must not be found bad because the type of a column is unknown.
+        let is_table_unknown =
+            section.table_pattern.is_some() && (section.named_table.is_none() || section.obstacle.is_some());
+        let is_whole =
+            |path: &FieldPath| matches!(path, FieldPath::Record(Path::Value(names)) if names.is_empty());
+        let may_be_raw = || {
+            is_table_unknown && section.columns.values().flat_map(|column| &column.value.from).any(is_whole)
+        };
+
+        (self.has(&whole) || may_be_raw())
             && self.sources.iter().enumerate().all(needs_no_parsing)
             && !(section.is_debezium || section.manages() || section.tests_value())
             && section.rows.is_none()

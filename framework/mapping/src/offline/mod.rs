@@ -19,6 +19,7 @@ pub use self::effects::RowEffect;
 pub use self::propose::{ProposalRequest, TableProposal, toml_string};
 pub use self::validate::MappingValidation;
 use crate::batch::encode::{EncodedBatch, TopicMappings};
+use crate::config::table_pattern::TableObstacle;
 use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
 pub use crate::ddl::advice::without_advice;
@@ -32,7 +33,7 @@ use crate::dialect::SqlDialect;
 use crate::map::expression::ParsedExpression;
 pub use crate::replica::source::UNDECIDED_DELETES;
 use crate::route::topic::TableRoute;
-pub use crate::sink::ddl_plan::read_ddl_plan;
+pub use crate::sink::ddl_plan::{read_ddl_plan, read_named_tables};
 use crate::statement::Statement;
 use crate::table::column::Table;
 
@@ -107,7 +108,7 @@ impl<T: Table> OfflineConnector for TableFactory<T> {
         topic: &str,
         records: &[Record<'_>],
     ) -> Result<DryRun, String> {
-        let mut mappings = self.compile(keys, tables, topic)?;
+        let mut mappings = self.compile(keys, tables, topic, records)?;
         let unknown = mappings.all_of(topic).into_iter().flatten().flat_map(effects::unknown).collect();
         if let Some(foreseen) = mappings.foresee(records).map_err(|failure| failure.message)? {
             mappings = foreseen.sink;
@@ -132,8 +133,8 @@ impl<T: Table> OfflineConnector for TableFactory<T> {
         topic: &str,
         batch: &Batch,
     ) -> Result<Result<EncodedBatch, SinkError>, String> {
-        let mappings = self.compile(keys, tables, topic)?;
         let records: Vec<Record<'_>> = batch.records().collect();
+        let mappings = self.compile(keys, tables, topic, &records)?;
         let foreseen = mappings.foresee(&records).map_err(|failure| failure.message)?;
         Ok(foreseen.map_or(mappings, |foreseen| foreseen.sink).encode(batch))
     }
@@ -174,32 +175,38 @@ impl<T: Table> TableFactory<T> {
         keys: &ConfiguredTableMappings,
         tables: &[DeclaredTable],
         topic: &str,
+        records: &[Record<'_>],
     ) -> Result<TopicMappings<T>, String> {
-        self.compile_with(keys, topic, &|name, section| {
-            if section.creates && !tables.iter().any(|table| table.is(name)) {
+        self.compile_with(keys, topic, records, &|name, section| {
+            if (section.creates || section.table_pattern.is_some())
+                && !tables.iter().any(|table| table.is(name))
+            {
                 return Ok(None);
             }
             Ok(Some(Arc::new((self.table)(table_of(name, tables)?))))
         })
     }
 
-    /// Compiles the table mappings of a topic against the tables that a function supplies.
+    /// Compiles the table mappings of a topic against the tables that a function supplies. A pattern gets the
+    /// tables that these records name.
     pub(crate) fn compile_with(
         &self,
         keys: &ConfiguredTableMappings,
         topic: &str,
+        records: &[Record<'_>],
         tables: TableLookup<'_, T>,
     ) -> Result<TopicMappings<T>, String> {
-        let mut takers = Vec::new();
+        let mut routes = Vec::new();
         for (name, section) in keys.sections(topic) {
-            takers.push(self.taker(section, tables, topic).map_err(|error| format!("{name}: {error}"))?);
+            routes.push(self.route(section, tables, topic).map_err(|error| format!("{name}: {error}"))?);
         }
+
         let mut mappings = TopicMappings::default();
-        mappings.add_sections(topic, takers);
-        Ok(mappings)
+        mappings.add_sections(topic, routes);
+        mappings.with_tables_of(topic, records, |section| self.route(section, tables, topic))
     }
 
-    fn taker(
+    fn route(
         &self,
         section: TableMappingSection,
         tables: TableLookup<'_, T>,
@@ -217,8 +224,13 @@ impl<T: Table> TableFactory<T> {
             }
             None => {
                 let name = section.table(topic)?;
-                let Some(table) = tables(&name, &section)? else {
+                if section.table_pattern.is_some() && section.named_table.is_none() {
                     return self.map_absent_table(section, name);
+                }
+                let Some(table) = tables(&name, &section)? else {
+                    let is_missing = section.named_table.is_some() && !section.creates;
+                    let obstacle = is_missing.then_some(TableObstacle::Missing(None));
+                    return self.map_absent_table(TableMappingSection { obstacle, ..section }, name);
                 };
                 table
             }

@@ -71,6 +71,10 @@ impl<T: Table> TableFactory<T> {
         mut section: TableMappingSection,
         topic: &str,
     ) -> Result<TableRoute<T>, String> {
+        // A pattern is compiled like the name of one table.
+        section.check_table_pattern()?;
+        section.named_table = section.table_pattern.as_ref().map(|pattern| pattern.text());
+
         // A stand-in has no further indexes, so only the support for that option is checked.
         if !section.accept_unique_indexes.is_empty() {
             capability::check(self.dialect, section.mode, &required_capabilities(&section))?;
@@ -87,7 +91,7 @@ impl<T: Table> TableFactory<T> {
             let table = |name: &TableName, section: &TableMappingSection| {
                 Ok(Some(Arc::new((self.table)(&self.stand_in(name, section, key)))))
             };
-            self.taker(section.clone(), &table, topic)
+            self.route(section.clone(), &table, topic)
         };
         if !section.key.is_empty() || !section.mode.folds() {
             return compile(&section.key);

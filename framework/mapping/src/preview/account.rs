@@ -449,9 +449,11 @@ fn unmatched_mappings<T: Table>(
         .collect();
 
     let mut names = Vec::new();
-    for (index, (section, sample)) in sections().enumerate() {
-        let Some(mapping) = section.mapping() else { continue };
-        if sample.has_matched_a_record || mapping.section.when.is_empty() {
+    for (number, index) in (1..).zip(&topic.configured) {
+        let Some(mapping) = topic.sections[*index].mapping() else { continue };
+        let mut with_tables = (0..=*index).rev().take_while(|section| topic.number_of(*section) == number);
+        if with_tables.any(|section| samples[section].has_matched_a_record) || mapping.section.when.is_empty()
+        {
             continue;
         }
 
@@ -462,7 +464,7 @@ fn unmatched_mappings<T: Table>(
         let table = mapping.table.display();
         let may_hide_mistake = topic.skips_the_rest() && !tables_with_records.contains(&table);
         if !are_change_events || may_hide_mistake {
-            names.push(format!("table mapping {} ({table})", index + 1));
+            names.push(format!("table mapping {number} ({table})"));
         }
     }
     names

@@ -54,7 +54,7 @@ struct ExistenceTest<'t> {
 }
 
 fn existence_tests<T: Table>(topic: &TopicRoutes<T>) -> Vec<ExistenceTest<'_>> {
-    let filters = topic.sections.iter().filter_map(|section| match section {
+    let filters = topic.among(&topic.configured).filter_map(|(_, section)| match section {
         TableRoute::Write(mapping) => Some(("delete_when", mapping.section.delete_when.as_ref()?)),
         TableRoute::Skip(when) => Some(("mode = \"skip\"", when)),
     });

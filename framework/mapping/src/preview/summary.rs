@@ -18,6 +18,8 @@ impl<T: Table> TopicMappings<T> {
         };
         let known =
             fields.iter().filter(|field| mappings.iter().any(|mapping| takes(mapping, **field))).count();
+
+        let mappings = Vec::from_iter(self.topic(topic).ok()?.configured_mappings());
         let mut way = match mappings.as_slice() {
             [] => "mode skip".to_owned(),
             [one] => way(one),
@@ -43,6 +45,9 @@ fn way<T: Table>(mapping: &Mapping<T>) -> String {
         return "a statement for each row".to_owned();
     }
     let mode = if mapping.replaces() { "replace" } else { mapping.mode.name() };
+    if mapping.is_stand_in() {
+        return format!("mode {mode}, into the table that each record names");
+    }
     if mapping.absent.is_some() {
         return format!("mode {mode}, into a table that is created with its first row");
     }

@@ -20,32 +20,36 @@ impl<T: Table> TopicMappings<T> {
         let mut found = TopicHazards::default();
 
         for mapping in self.all_of(topic).unwrap_or_default() {
-            let table = mapping.table.display();
-            let triggers = mapping.table.behaviour().fired_triggers(&mapping.section);
-            let ordinary = triggers.filter(|trigger| trigger.is_off_in_replica_mode);
-            found.ordinary_triggers.extend(ordinary.map(|trigger| format!("{} on {table}", trigger.name)));
-
-            let shifted_times = mapping.time_zone_refusal().map(|why| Decision::ShiftedTime.label(why));
-            found.needs_time_zone |= shifted_times.is_some() || !mapping.zone_checks.is_empty();
-            let always = |problem| Hazard { condition: HazardCondition::Always, problem, object: None };
-            found.hazards.extend(shifted_times.map(always));
-
-            if mapping.section.is_copy() {
-                found.hazards.extend(mapping.table.objects().iter().filter_map(|object| {
-                    if mapping.accepts(object) {
-                        mapping.describe_unkept(object).map(always)
-                    } else {
-                        mapping.hazard_of(object)
-                    }
-                }));
-                found.copies.push(CopiedTable { name: table, gets_deletes: mapping.section.deletes() });
-            }
+            mapping.add_hazards(&mut found);
         }
         found
     }
 }
 
 impl<T: Table> Mapping<T> {
+    pub(crate) fn add_hazards(&self, found: &mut TopicHazards) {
+        let table = self.table.display();
+        let triggers = self.table.behaviour().fired_triggers(&self.section);
+        let ordinary = triggers.filter(|trigger| trigger.is_off_in_replica_mode);
+        found.ordinary_triggers.extend(ordinary.map(|trigger| format!("{} on {table}", trigger.name)));
+
+        let shifted_times = self.time_zone_refusal().map(|why| Decision::ShiftedTime.label(why));
+        found.needs_time_zone |= shifted_times.is_some() || !self.zone_checks.is_empty();
+        let always = |problem| Hazard { condition: HazardCondition::Always, problem, object: None };
+        found.hazards.extend(shifted_times.map(always));
+
+        if self.section.is_copy() {
+            found.hazards.extend(self.table.objects().iter().filter_map(|object| {
+                if self.accepts(object) {
+                    self.describe_unkept(object).map(always)
+                } else {
+                    self.hazard_of(object)
+                }
+            }));
+            found.copies.push(CopiedTable { name: table, gets_deletes: self.section.deletes() });
+        }
+    }
+
     /// Returns whether `accept_in_copy` lists an object. An entry may omit the schema, or also the table.
     pub(crate) fn accepts(&self, object: &TableObject) -> bool {
         let full_name = match object {

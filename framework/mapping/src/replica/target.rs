@@ -16,7 +16,7 @@ use oncesink_engine::internal::names;
 use oncesink_engine::internal::tables::NEEDS_REPLICA_MODE;
 
 use crate::batch::encode::TopicMappings;
-use crate::batch::order::OrderRules;
+use crate::batch::order::{OrderRules, TopicOrder};
 use crate::map::mapping::Mapping;
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
@@ -117,9 +117,10 @@ fn has_parent_table<T: Table>(mapping: &Mapping<T>) -> bool {
 
 /// Returns a warning for each table of a topic whose triggers affect how it is written.
 fn trigger_warnings<T: Table>(routes: &TopicRoutes<T>) -> impl Iterator<Item = Diagnostic> {
-    routes.mappings().filter_map(move |mapping| {
-        let order = OrderRules::new(routes, mapping);
-        mapping.describe_triggers(order.may_merge_rows)
+    let order = TopicOrder::new(routes);
+    routes.sections.iter().enumerate().filter_map(move |(section, route)| {
+        let mapping = route.mapping()?;
+        mapping.describe_triggers(OrderRules::new(&order, section, mapping).may_merge_rows)
     })
 }
 

@@ -58,7 +58,8 @@ impl<T: Table> TopicRoutes<T> {
 
     #[cold]
     fn describe_envelope(&self, table: &T, part: &str) -> String {
-        let scope = if self.mappings().nth(1).is_some() { " in all mappings of the topic" } else { "" };
+        let scope =
+            if self.configured_mappings().nth(1).is_some() { " in all mappings of the topic" } else { "" };
         let unread = if part == "key" { "ignore_key_fields" } else { "exclude" };
 
         format!(

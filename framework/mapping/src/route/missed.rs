@@ -60,7 +60,10 @@ impl<T: Table> TopicRoutes<T> {
     /// Returns whether a condition tests the key or the row of change events.
     pub(super) fn filters_change_events(&self) -> bool {
         self.is_debezium()
-            && self.sections.iter().flat_map(|section| section.when().field_paths()).any(is_in_key_or_row)
+            && self
+                .among(&self.configured)
+                .flat_map(|(_, route)| route.when().field_paths())
+                .any(is_in_key_or_row)
     }
 
     /// Returns the mappings for change events, each with its index, that would take an event if the
@@ -69,10 +72,11 @@ impl<T: Table> TopicRoutes<T> {
     fn takers_without(
         &self,
         input: FilterInput<'_, '_>,
+        candidates: &[usize],
         is_unknown: impl Fn(&FieldPath) -> bool,
     ) -> Vec<(usize, &Mapping<T>)> {
         let mut takers = Vec::new();
-        for (index, section) in self.sections.iter().enumerate() {
+        for (index, section) in self.among(candidates) {
             match section {
                 TableRoute::Skip(when) => {
                     let is_meant = tests_operation(when) || !when.field_paths().any(&is_unknown);
@@ -94,7 +98,11 @@ impl<T: Table> TopicRoutes<T> {
 
     /// Returns the indices of the mappings that a value misses as a hidden delete, and that do not watch their
     /// filters. No mapping must have taken it.
-    pub(super) fn takers_of_hidden_delete(&self, input: FilterInput<'_, '_>) -> Vec<usize> {
+    pub(super) fn takers_of_hidden_delete(
+        &self,
+        input: FilterInput<'_, '_>,
+        candidates: &[usize],
+    ) -> Vec<usize> {
         let event = input.value.map(|value| ChangeEvent::read(value, input.key.as_ref().ok()));
         if !matches!(event, Some(Ok(ChangeEvent::Delete(Some(RowLocation::TopLevel))))) {
             return Vec::new();
@@ -103,8 +111,9 @@ impl<T: Table> TopicRoutes<T> {
         let is_in_key = |path: &FieldPath| {
             top_level_field(path).zip(input.key.as_ref().ok()).is_some_and(|(name, key)| key.has_field(name))
         };
-        let takers = self
-            .takers_without(input, |path| is_in_flat_row(path) && !is_in_key(path) && is_blank(input, path));
+        let takers = self.takers_without(input, candidates, |path| {
+            is_in_flat_row(path) && !is_in_key(path) && is_blank(input, path)
+        });
         let deletes = |mapping: &Mapping<T>| {
             let applies = mapping.section.has_deleting_records() || mapping.has_column_for_delete_mark();
             let events = mapping.section.events;
@@ -121,6 +130,7 @@ impl<T: Table> TopicRoutes<T> {
     pub(super) fn takers_of_missed_truncate(
         &self,
         input: FilterInput<'_, '_>,
+        candidates: &[usize],
         matched: &[usize],
     ) -> Vec<&Mapping<T>> {
         // Testing the operation first keeps this cheap for all other events.
@@ -132,7 +142,8 @@ impl<T: Table> TopicRoutes<T> {
             return Vec::new();
         }
 
-        let takers = self.takers_without(input, |path| is_in_key_or_row(path) && is_blank(input, path));
+        let takers =
+            self.takers_without(input, candidates, |path| is_in_key_or_row(path) && is_blank(input, path));
         takers.into_iter().filter(|(index, _)| !matched.contains(index)).map(|(_, mapping)| mapping).collect()
     }
 }
@@ -178,7 +189,11 @@ impl<T: Table> RoutedValue<'_, '_, T> {
         };
         let fits =
             |mapping: &&Mapping<T>| mapping.section.when.fits_without(self.tested, is_ignored) == Ok(true);
-        let Some(mapping) = self.topic.mappings().find(fits) else { return };
+        let Some(mapping) =
+            self.topic.among(self.candidates).filter_map(|(_, route)| route.mapping()).find(fits)
+        else {
+            return;
+        };
 
         let message = format!(
             "{}: the source's table was truncated, and this table would keep its rows. Delete them and skip \

@@ -12,6 +12,7 @@ mod excluded;
 mod key_fields;
 pub(crate) mod missed;
 pub(crate) mod moved;
+pub(crate) mod patterns;
 mod removals;
 pub(crate) mod router;
 pub(crate) mod snapshot;

@@ -103,7 +103,12 @@ impl<'i, 'b> TestedEvent<'i, 'b> {
 
     /// Applies the filter that consists of a mapping's `when` and the skips among the `earlier` sections.
     /// `is_matched` says that the router has given the event to the mapping, in spite of any zero time.
-    fn verdict<T>(&self, when: &RecordFilter, earlier: &[TableRoute<T>], is_matched: bool) -> Verdict<'b> {
+    fn verdict<'t, T: 't>(
+        &self,
+        when: &RecordFilter,
+        earlier: impl Iterator<Item = &'t TableRoute<T>>,
+        is_matched: bool,
+    ) -> Verdict<'b> {
         let (mut is_outside, mut is_unknown) = (false, false);
         // Whether some reason for being outside is an absent field, and whether each is a blank one.
         let (mut lacks_field, mut is_only_blank) = (false, true);
@@ -192,36 +197,45 @@ impl<'i, 'b> TestedEvent<'i, 'b> {
     }
 }
 
-impl<T: Table> TopicRoutes<T> {
-    /// Returns the indices of the copies whose filters may test the row.
-    pub(super) fn filtered_copies(&self) -> Vec<usize> {
-        let tests_row = |section: &TableRoute<T>| section.when().field_paths().any(is_in_flat_row);
-        let is_filtered = |index: &usize| {
-            let mut skips = self.sections[..*index].iter().filter(|section| section.mapping().is_none());
-            let section = &self.sections[*index];
-            section.mapping().is_some_and(Mapping::watches_filter)
-                && (tests_row(section) || skips.any(tests_row))
-        };
-        (0..self.sections.len()).filter(is_filtered).collect()
+/// Returns the indices of the copies whose filters may test the row, in ascending order.
+pub(super) fn filtered_copies<T: Table>(sections: &[TableRoute<T>]) -> Vec<usize> {
+    let (mut copies, mut follows_filtering_skip) = (Vec::new(), false);
+    for (index, section) in sections.iter().enumerate() {
+        let tests_row = section.when().field_paths().any(is_in_flat_row);
+        match section.mapping() {
+            None => follows_filtering_skip |= tests_row,
+            Some(copy) if copy.watches_filter() && (tests_row || follows_filtering_skip) => {
+                copies.push(index)
+            }
+            Some(_) => {}
+        }
     }
+    copies
+}
 
-    /// Applies the filters of these `copies`. Corrects `matched`, because they read some fields from the key,
-    /// and adds to `misses`. If the event `is_written` already, whatever would only stop it is left out.
+impl<T: Table> TopicRoutes<T> {
+    /// Applies the filters of the copies among the `candidates`. Corrects `matched`, because they read some fields
+    /// from the key, and adds to `misses`. If the event `is_written` already, whatever would only stop it is left
+    /// out.
     pub(super) fn apply_filters<'b>(
         &self,
-        copies: &[usize],
+        candidates: &[usize],
         input: FilterInput<'_, 'b>,
         is_written: bool,
         matched: &mut Vec<usize>,
         misses: &mut Vec<Miss<'b>>,
     ) {
-        for &section in copies {
+        for (position, &section) in candidates.iter().enumerate() {
+            if self.filtered_copies.binary_search(&section).is_err() {
+                continue;
+            }
             let Some(mapping) = self.sections[section].mapping() else { continue };
             let Some(event) = TestedEvent::read(mapping, input) else { continue };
             let option = mapping.section.moved_rows;
 
             let is_matched = matched.contains(&section);
-            let cause = match event.verdict(&mapping.section.when, &self.sections[..section], is_matched) {
+            let earlier = self.among(&candidates[..position]).map(|(_, route)| route);
+            let cause = match event.verdict(&mapping.section.when, earlier, is_matched) {
                 Verdict::Takes => {
                     self.add_taker(section, matched);
                     continue;

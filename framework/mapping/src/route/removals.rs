@@ -5,7 +5,6 @@ use oncesink_engine::internal::manual::PLACEHOLDERS;
 use oncesink_engine::internal::path::Path;
 
 use super::step::RoutedValue;
-use super::topic::TableRoute;
 use crate::config::{FilterInput, NullRowsAction};
 use crate::decode::error::RecordError;
 use crate::map::mapping::{Mapping, TombstonePolicy};
@@ -74,8 +73,8 @@ impl<T: Table> RoutedValue<'_, '_, T> {
         };
 
         let reached = self.matched.iter().copied().find(|nth| self.topic.sections[*nth].mapping().is_none());
-        let sections = self.topic.sections.iter().take(reached.unwrap_or(usize::MAX));
-        let Some(mapping) = sections.filter_map(TableRoute::mapping).find(is_missed) else { return };
+        let sections = self.topic.among(self.candidates).take_while(|(index, _)| Some(*index) != reached);
+        let Some(mapping) = sections.filter_map(|(_, route)| route.mapping()).find(is_missed) else { return };
 
         let message = format!(
             "{}: a record without a value cannot meet the condition in when, so the row with its key would stay. \

@@ -16,6 +16,7 @@ use super::envelopes::Payloads;
 use super::moved::{Miss, MissCause};
 use super::step::{Inference, RecordResult, RoutedValue, RowAction, RowStep};
 use super::topic::{TableRoute, TopicRoutes};
+use crate::config::template::TableName;
 use crate::config::{CsvFields, FilterInput};
 use crate::decode::arena::RecordArena;
 use crate::decode::csv::HeaderNames;
@@ -24,7 +25,7 @@ use crate::decode::document::{Document, DocumentDecoder, JsonNode};
 use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::key::RecordKey;
-use crate::decode::text::TextDecoder;
+use crate::decode::text::{TextDecoder, TextFormat};
 use crate::map::mapping::Mapping;
 use crate::table::column::Table;
 
@@ -59,10 +60,14 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
     filters_change_events: bool,
     /// Whether a skip without a condition can take a `TRUNCATE` from Canal.
     may_skip_truncates: bool,
-    /// The result of [`TopicRoutes::filtered_copies`].
-    filtered_copies: Vec<usize>,
+    /// Whether the table that a record names decides how its value is decoded.
+    decodes_by_table: bool,
     /// Whether the sink has written the records, so that none of them has met a row that it must not meet.
     has_written_records: bool,
+    /// The indices of the [candidates](super::patterns) for the current value.
+    candidates: Vec<usize>,
+    /// A buffer for the name of a table.
+    table_name: TableName,
     /// The indices of the mappings that take the current value, in the order of their steps.
     matched: Vec<usize>,
     /// The mappings that do not take the current value, although they may have its row.
@@ -84,7 +89,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             topic,
             arena,
             value_decoder: DocumentDecoder::new(topic.unwraps_values(), arena),
-            configured_text_decoder: topic.configured_text_decoder(),
+            configured_text_decoder: topic.configured_text_decoder(&topic.configured),
             fallback_decoder: topic.fallback_decoder(),
             key_decoder: reads_key.then(|| DocumentDecoder::new(topic.unwraps_keys(), arena)),
             doubts_key_envelopes: topic.mappings().any(|mapping| mapping.doubtful_envelopes.of_keys),
@@ -100,7 +105,13 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
                 && topic
                     .mappings()
                     .any(|mapping| !mapping.section.is_debezium && mapping.section.when.reads_value()),
-            filtered_copies: topic.filtered_copies(),
+            decodes_by_table: topic.configured_mappings().any(|mapping| {
+                let may_be_bytes =
+                    mapping.stores_value_raw() || mapping.section.text == Some(TextFormat::Whole);
+                mapping.is_stand_in() && may_be_bytes
+            }),
+            candidates: topic.configured.clone(),
+            table_name: TableName::default(),
             has_written_records: false,
             matched: Vec::new(),
             misses: Vec::new(),
@@ -129,6 +140,19 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         self.route_values(record, &mut |input| input.for_each_step(on_step))
     }
 
+    /// Like [`Self::route`], but fails for a record that names a table which is neither open nor missing.
+    #[inline]
+    pub(crate) fn route_to_open_tables(
+        &mut self,
+        record: &Record<'b>,
+        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+    ) -> RecordResult {
+        self.route_values(record, &mut |input| {
+            input.require_tables()?;
+            input.for_each_step(on_step)
+        })
+    }
+
     /// Returns the doubt that makes the last record bad, if it had no error.
     #[inline]
     pub(crate) fn take_doubt(&mut self) -> Option<Box<BadRecord>> {
@@ -151,6 +175,9 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
 
         // An unreadable key is an error only for the mappings and conditions that need it.
         let key = self.decode_key(record);
+        if self.decodes_by_table {
+            self.choose_decoder(record, &key);
+        }
         let decoded = self.decode_value(record);
         // Only a value that was split has an index among its parts.
         let no_index = None;
@@ -194,16 +221,10 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     ) -> RecordResult {
         let key = &self.decode_key(record);
         let topic = self.topic;
-        let tested = FilterInput {
-            record,
-            value: None,
-            key,
-            is_debezium: self.is_debezium,
-            csv: None,
-            typed_marks: &[],
-        };
+        let tested = self.without_value(record, key);
         let input = &RoutedValue {
             topic,
+            candidates: &[],
             matched: &[],
             misses: &[],
             delete_count: 0,
@@ -222,6 +243,22 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             on_step(&input.step(section, mapping, (RowAction::Delete, None), None))?;
         }
         Ok(())
+    }
+
+    fn without_value<'i>(
+        &self,
+        record: &'i Record<'b>,
+        key: &'i Result<RecordKey<'b>, RecordError>,
+    ) -> FilterInput<'i, 'b> {
+        FilterInput { record, value: None, key, is_debezium: self.is_debezium, csv: None, typed_marks: &[] }
+    }
+
+    /// Prepares to decode a value as the table needs it that its key or its headers name.
+    #[inline(never)]
+    fn choose_decoder(&mut self, record: &Record<'b>, key: &Result<RecordKey<'b>, RecordError>) {
+        let input = self.without_value(record, key);
+        self.topic.choose_tables(input, &mut self.table_name, &mut self.candidates);
+        self.configured_text_decoder = self.topic.configured_text_decoder(&self.candidates);
     }
 
     /// Decodes a record's key, unless nothing reads it.
@@ -313,7 +350,9 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         };
         let reject = |error| topic.reject(record, error);
 
+        topic.choose_tables(input, &mut self.table_name, &mut self.candidates);
         self.match_mappings(input).map_err(reject)?;
+        topic.apply_overrides(input, &mut self.matched, &mut Vec::new()).map_err(reject)?;
 
         // No error is certain while it is unknown what the mapping is meant to read, so there are no steps.
         if let Some(doubt) = topic.undecided_envelope(record, &self.matched, payloads) {
@@ -337,15 +376,17 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             delete_count = self.put_deletes_first(input).map_err(reject)?;
         }
         if value.is_some() && self.filters_change_events {
-            missed_by_truncate = topic.takers_of_missed_truncate(input, &self.matched);
+            missed_by_truncate = topic.takers_of_missed_truncate(input, &self.candidates, &self.matched);
         }
         self.misses.clear();
-        if value.is_some() && (self.filters_change_events || !self.filtered_copies.is_empty()) {
+        if value.is_some() && (self.filters_change_events || !topic.filtered_copies.is_empty()) {
             self.find_misses(input);
+            topic.apply_overrides(input, &mut self.matched, &mut self.misses).map_err(reject)?;
         }
 
         let routed = RoutedValue {
             topic,
+            candidates: &self.candidates,
             matched: &self.matched,
             misses: &self.misses,
             delete_count,
@@ -423,11 +464,11 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     fn find_misses(&mut self, input: FilterInput<'_, 'b>) {
         let topic = self.topic;
         let (matched, misses) = (&mut self.matched, &mut self.misses);
-        topic.apply_filters(&self.filtered_copies, input, self.has_written_records, matched, misses);
+        topic.apply_filters(&self.candidates, input, self.has_written_records, matched, misses);
 
         let writes = |index: &usize| topic.sections[*index].mapping().is_some();
         if self.filters_change_events && !matched.iter().any(writes) {
-            let takers = topic.takers_of_hidden_delete(input).into_iter();
+            let takers = topic.takers_of_hidden_delete(input, &self.candidates).into_iter();
             misses.extend(takers.map(|section| Miss { section, cause: MissCause::HiddenDelete }));
         }
 
@@ -441,7 +482,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     #[inline]
     fn match_mappings(&mut self, input: FilterInput<'_, 'b>) -> Result<(), RecordError> {
         self.matched.clear();
-        for (index, section) in self.topic.sections.iter().enumerate() {
+        for (index, section) in self.topic.among(&self.candidates) {
             if !section.takes(input)? {
                 continue;
             }
@@ -466,7 +507,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         };
 
         let mut takers = 0;
-        for (index, section) in sections[..reached].iter().enumerate() {
+        for (index, section) in self.topic.among(&self.candidates).take_while(|(index, _)| *index < reached) {
             if section.takes_without_zero_times(input)? {
                 self.matched.insert(takers, index);
                 takers += 1;

@@ -48,7 +48,8 @@ impl<T: Table> TopicRoutes<T> {
         for section in &mut self.sections {
             match section {
                 TableRoute::Skip(when) => skipping.extend(when.marks().cloned()),
-                TableRoute::Write(mapping) => {
+                TableRoute::Write(_) => {
+                    let Some(mapping) = section.new_mapping() else { continue };
                     let marks = skipping
                         .iter()
                         .chain(mapping.section.delete_when.iter().flat_map(RecordFilter::marks));

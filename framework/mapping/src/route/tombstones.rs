@@ -34,7 +34,7 @@ impl<T: Table> Mapping<T> {
         self.applies_delete_events()
             && self.ignores_tombstones()
             && !self.section.events.skips_tombstones()
-            && self.absent.is_none()
+            && (self.absent.is_none() || (self.is_stand_in() && self.section.names_table_by_value()))
             && self.section.when.may_take_delete_events()
     }
 }
@@ -52,6 +52,7 @@ impl<'b, T: Table> RoutedValue<'_, 'b, T> {
             self.topic.lone_tombstone_takers.iter().find(|(taker, _)| *taker == section)?;
 
         let is_uncertain = *is_filtered
+            || mapping.is_stand_in()
             || mapping.surroundings.other_topic.get().is_some()
             || mapping.has_column_for_delete_mark();
         if is_uncertain && !may_be_bad {
@@ -62,6 +63,11 @@ impl<'b, T: Table> RoutedValue<'_, 'b, T> {
         let step =
             RowStep { kind: StepKind::LoneTombstone, ..self.step(section, mapping, (action, None), None) };
         let mut key_sources = mapping.key.iter().flat_map(|column| &mapping.sources[*column]);
+
+        if mapping.is_stand_in() {
+            step.doubt(Decision::LoneTombstone, &describe_lone_tombstone("it does not name its table"));
+            return None;
+        }
 
         let obstacle = match step.try_row() {
             Ok(()) if is_uncertain && !mapping.can_find_rows => {

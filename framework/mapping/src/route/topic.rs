@@ -9,12 +9,15 @@
 //!   *open* or *unwrap* it is to use its payload as the value.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use oncesink_engine::internal::manual::{CHANGES_THAT_A_COPY_MISSES, FILTERING_CHANGE_EVENTS};
 use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Record};
 
+use super::moved::filtered_copies;
+use super::patterns::PatternRoutes;
 use super::step::RecordResult;
 use super::tombstones::lone_tombstone_takers;
 use crate::config::{FieldPath, FilterInput, RecordFilter};
@@ -34,14 +37,23 @@ use crate::table::column::Table;
 #[derive(Debug)]
 pub(crate) enum TableRoute<T> {
     /// Writes the records that match the mapping's condition.
-    Write(Box<Mapping<T>>),
+    Write(Arc<Mapping<T>>),
     /// `mode = "skip"`. The records that match the condition do not reach any later mapping.
     Skip(RecordFilter),
 }
 
 impl<T> From<Mapping<T>> for TableRoute<T> {
     fn from(mapping: Mapping<T>) -> Self {
-        Self::Write(Box::new(mapping))
+        Self::Write(Arc::new(mapping))
+    }
+}
+
+impl<T> Clone for TableRoute<T> {
+    fn clone(&self) -> Self {
+        match self {
+            Self::Write(mapping) => Self::Write(Arc::clone(mapping)),
+            Self::Skip(when) => Self::Skip(when.clone()),
+        }
     }
 }
 
@@ -51,6 +63,14 @@ impl<T> TableRoute<T> {
     pub(crate) fn mapping(&self) -> Option<&Mapping<T>> {
         match self {
             Self::Write(mapping) => Some(mapping),
+            Self::Skip(_) => None,
+        }
+    }
+
+    /// Returns the mapping if it is new. One that was taken over from earlier routes needs no change.
+    pub(super) fn new_mapping(&mut self) -> Option<&mut Mapping<T>> {
+        match self {
+            Self::Write(mapping) => Arc::get_mut(mapping),
             Self::Skip(_) => None,
         }
     }
@@ -99,6 +119,9 @@ impl<T> TableRoute<T> {
 #[derive(Debug)]
 pub(crate) struct TopicRoutes<T> {
     pub(crate) sections: Vec<TableRoute<T>>,
+    /// The indices of the sections that the configuration lists, as opposed to the tables of their patterns.
+    pub(crate) configured: Vec<usize>,
+    pub(crate) patterns: Vec<PatternRoutes>,
     /// For each section, the index of its table among the write targets of the sink. The entry of a section
     /// that skips is not used.
     pub(crate) targets: Vec<usize>,
@@ -108,17 +131,23 @@ pub(crate) struct TopicRoutes<T> {
     pub(super) typed_marks: Vec<FieldPath>,
     /// The result of [`lone_tombstone_takers`].
     pub(super) lone_tombstone_takers: Vec<(usize, bool)>,
+    /// The result of [`filtered_copies`].
+    pub(super) filtered_copies: Vec<usize>,
 }
 
 impl<T: Table> TopicRoutes<T> {
     pub(crate) fn new(sections: Vec<TableRoute<T>>, targets: Vec<usize>) -> Self {
-        let lone_tombstone_takers = lone_tombstone_takers(&sections);
+        let is_configured =
+            |index: &usize| sections[*index].mapping().is_none_or(|one| one.section.named_table.is_none());
         let mut topic = Self {
+            configured: (0..sections.len()).filter(is_configured).collect(),
+            patterns: PatternRoutes::all(&sections),
+            lone_tombstone_takers: lone_tombstone_takers(&sections),
+            filtered_copies: filtered_copies(&sections),
             sections,
             targets,
             may_leave_fields: false,
             typed_marks: Vec::new(),
-            lone_tombstone_takers,
         };
         topic.find_columns_of_marks();
 
@@ -132,6 +161,7 @@ impl<T: Table> TopicRoutes<T> {
         };
         topic.may_leave_fields = topic.mappings().any(may_object)
             && (topic.mappings().nth(1).is_some()
+                || !topic.patterns.is_empty()
                 || topic.filters().any(RecordFilter::reads_value)
                 || topic.mappings().any(reads_parts));
 
@@ -143,7 +173,7 @@ impl<T: Table> TopicRoutes<T> {
             Vec::from_iter(topic.sections.iter().map(|section| section.mapping().is_some_and(is_alone)));
 
         for (section, is_alone) in topic.sections.iter_mut().zip(are_alone) {
-            if let TableRoute::Write(mapping) = section {
+            if let Some(mapping) = section.new_mapping() {
                 mapping.lists_partly_read = topic.may_leave_fields;
                 mapping.flattens_alone = is_alone;
             }
@@ -156,15 +186,35 @@ impl<T: Table> TopicRoutes<T> {
         self.sections.iter().filter_map(TableRoute::mapping)
     }
 
-    /// Returns every `when` and `delete_when`.
-    pub(super) fn filters(&self) -> impl Iterator<Item = &RecordFilter> {
-        let deletes = self.mappings().flat_map(|mapping| &mapping.section.delete_when);
-        self.sections.iter().map(TableRoute::when).chain(deletes)
+    /// Returns the sections with these indices.
+    #[inline]
+    pub(crate) fn among<'t>(
+        &'t self,
+        indices: &[usize],
+    ) -> impl Iterator<Item = (usize, &'t TableRoute<T>)> + Clone {
+        indices.iter().map(|index| (*index, &self.sections[*index]))
     }
 
-    /// Returns the field paths that any `when` or `delete_when` tests.
+    /// Returns the mappings that write, with only the stand-in for each pattern.
+    pub(crate) fn configured_mappings(&self) -> impl Iterator<Item = &Mapping<T>> {
+        self.among(&self.configured).filter_map(|(_, route)| route.mapping())
+    }
+
+    /// Returns the position of a section in the configuration, counted from 1.
+    pub(crate) fn number_of(&self, section: usize) -> usize {
+        self.configured.partition_point(|configured| *configured < section) + 1
+    }
+
+    /// Returns every `when` and `delete_when`.
+    pub(super) fn filters(&self) -> impl Iterator<Item = &RecordFilter> {
+        let deletes = self.configured_mappings().flat_map(|mapping| &mapping.section.delete_when);
+        self.among(&self.configured).map(|(_, route)| route.when()).chain(deletes)
+    }
+
+    /// Returns the field paths that any `when` or `delete_when` tests, or that name a table.
     pub(crate) fn conditions(&self) -> impl Iterator<Item = &FieldPath> {
-        self.filters().flat_map(RecordFilter::field_paths)
+        let in_names = self.patterns.iter().flat_map(|routes| routes.pattern.field_paths());
+        self.filters().flat_map(RecordFilter::field_paths).chain(in_names)
     }
 
     fn has_writing_mapping(&self) -> bool {
@@ -173,11 +223,11 @@ impl<T: Table> TopicRoutes<T> {
 
     /// Returns whether any mapping reads the records as Debezium's change events.
     pub(super) fn is_debezium(&self) -> bool {
-        self.mappings().any(|mapping| mapping.section.is_debezium)
+        self.configured_mappings().any(|mapping| mapping.section.is_debezium)
     }
 
     pub(super) fn csv_format(&self) -> Option<&CsvFormat> {
-        self.mappings().find_map(|mapping| mapping.section.text.as_ref()?.csv())
+        self.configured_mappings().find_map(|mapping| mapping.section.text.as_ref()?.csv())
     }
 
     pub(super) fn has_condition_on_key(&self) -> bool {
@@ -213,28 +263,29 @@ impl<T: Table> TopicRoutes<T> {
     /// | All use the value only as bytes, and no skip mapping tests it. | `Whole` |
     /// | At least one has a text format, such as CSV. | That of the first such mapping |
     /// | None has a text format. | Detected, or else see [`Self::fallback_decoder`] |
-    pub(crate) fn configured_text_decoder(&self) -> Option<TextDecoder<'_>> {
+    pub(super) fn configured_text_decoder(&self, candidates: &[usize]) -> Option<TextDecoder<'_>> {
+        let routes = || self.among(candidates).map(|(_, route)| route);
+        let mappings = || routes().filter_map(TableRoute::mapping);
+
         // A skip mapping that tests the value needs it as text, whatever the other mappings do.
-        let skips_by_value = self
-            .sections
-            .iter()
-            .any(|section| matches!(section, TableRoute::Skip(when) if when.reads_value()));
+        let skips_by_value =
+            routes().any(|route| matches!(route, TableRoute::Skip(when) if when.reads_value()));
         let needs_no_parsing =
-            !skips_by_value && self.has_writing_mapping() && self.mappings().all(Mapping::stores_value_raw);
+            !skips_by_value && self.has_writing_mapping() && mappings().all(Mapping::stores_value_raw);
 
         let format = if needs_no_parsing {
             &TextFormat::Whole
         } else {
-            self.mappings().find_map(|mapping| mapping.section.text.as_ref())?
+            mappings().find_map(|mapping| mapping.section.text.as_ref())?
         };
 
         // If nothing uses the value as text, it may be any bytes and need not be valid UTF-8. This also holds
         // with `format = "text"`, for example if the value only fills a binary column.
         let is_binary =
-            *format == TextFormat::Whole && !skips_by_value && !self.mappings().any(needs_value_as_text);
-        let csv_formats = self.mappings().filter_map(|mapping| mapping.section.text.as_ref()?.csv());
+            *format == TextFormat::Whole && !skips_by_value && !mappings().any(needs_value_as_text);
+        let csv_formats = mappings().filter_map(|mapping| mapping.section.text.as_ref()?.csv());
         let optional_values = CsvFormat::optional_values(csv_formats);
-        let marks_blank_lines = !self.mappings().any(Mapping::stores_arrays_whole);
+        let marks_blank_lines = !mappings().any(Mapping::stores_arrays_whole);
         Some(TextDecoder { format, is_binary, skips_by_value, optional_values, marks_blank_lines })
     }
 
@@ -289,7 +340,7 @@ impl<T: Table> TopicRoutes<T> {
 
         // Skip the record only if the first mapping that may match is a skip, and its condition certainly
         // holds without the value.
-        match self.sections.iter().find(may_match) {
+        match self.among(&self.configured).map(|(_, route)| route).find(may_match) {
             Some(TableRoute::Skip(when)) if !when.reads_value() && when.fits(input) == Ok(true) => Ok(()),
             _ => Err(self.reject(record, error)),
         }
@@ -311,7 +362,7 @@ impl<T: Table> TopicRoutes<T> {
         let is_delete =
             matches!(event, Some(ChangeEvent::Delete(_))) || (self.is_debezium() && value.is_none());
 
-        let field_paths = self.sections.iter().flat_map(|section| section.when().field_paths());
+        let field_paths = self.among(&self.configured).flat_map(|(_, route)| route.when().field_paths());
         let field_paths: BTreeSet<String> = field_paths.map(ToString::to_string).collect();
         let advice: &str = match value.and_then(|value| change_tool(value.node().raw)) {
             Some(tool) => &format!(

@@ -47,7 +47,7 @@ impl<'b, T: Table> RecordReader<'_, 'b, T> {
 
     fn problems(&mut self, record: &Record<'b>) -> Vec<BadRecord> {
         let mut errors = Vec::new();
-        let routed = self.router.route(record, &mut |step| {
+        let routed = self.router.route_to_open_tables(record, &mut |step| {
             let found = match step.action {
                 RowAction::Nothing => Vec::from_iter(step.check_unread_fields(&[]).err().map(|bad| *bad)),
                 _ if step.mapping.absent.is_some() => {

@@ -39,7 +39,7 @@ impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
         mut take: impl FnMut(&RowStep<'_, 'b, T>, &RowBuilder<'b>) -> RecordResult,
     ) -> RecordResult {
         let (mut total_size, mut record_size) = (0, None);
-        self.router.route(record, &mut |step| {
+        self.router.route_to_open_tables(record, &mut |step| {
             if step.action == RowAction::Nothing {
                 return step.check_unread_fields(&[]);
             }

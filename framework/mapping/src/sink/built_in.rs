@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use async_trait::async_trait;
+use oncesink_engine::internal::members::{NamedTable, TableCreation};
 use oncesink_engine::internal::sink::{BuiltInSink, RecordJudgement, ReloadNeed, SinkFacts};
 use oncesink_engine::internal::store::events::TableKeys;
 use oncesink_engine::internal::tables::{RecordedKeys, TargetTable, TopicHazards};
@@ -16,6 +17,7 @@ use oncesink_engine::{Diagnostic, Failure, Record, SinkError, Touches};
 use super::{Database, TableSink, duplicates};
 use crate::config::TableSinkConfig;
 use crate::dialect::mode::Mode;
+use crate::map::mapping::Mapping;
 
 impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
     fn never_commits(&self) -> bool {
@@ -37,17 +39,24 @@ impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
 
     fn can_duplicate(&self, topic: &str) -> bool {
         let mappings = self.mappings.all_of(topic).unwrap_or_default();
+        let will_double = |stand_in: &Mapping<D::Table>| {
+            stand_in.doubles() || stand_in.section.columns.values().any(|column| column.value.add)
+        };
         mappings.iter().any(|mapping| mapping.doubles() || mapping.may_double())
+            || self.mappings.stand_ins(topic).any(will_double)
     }
 
     fn reload_need(&self, topic: &str) -> ReloadNeed {
         let mappings = self.mappings.all_of(topic).unwrap_or_default();
-        mappings.into_iter().map(super::guards::reload_need).max().unwrap_or(ReloadNeed::Nothing)
+        let mappings = mappings.into_iter().chain(self.mappings.stand_ins(topic));
+        mappings.map(super::guards::reload_need).max().unwrap_or(ReloadNeed::Nothing)
     }
 
     fn deletes(&self, topic: &str) -> bool {
         let routes = self.mappings.topic(topic);
-        routes.is_ok_and(|routes| routes.mappings().any(|mapping| mapping.section.has_deleting_records()))
+        routes.is_ok_and(|routes| {
+            routes.configured_mappings().any(|mapping| mapping.section.has_deleting_records())
+        })
     }
 
     fn table_keys(&self, topic: &str) -> Vec<TableKeys> {
@@ -60,6 +69,34 @@ impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
 
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
         self.mappings.target_tables(topic)
+    }
+
+    fn has_table_pattern(&self, topic: &str) -> bool {
+        self.mappings.has_table_pattern(topic)
+    }
+
+    fn named_tables(&self, records: &[Record<'_>]) -> Vec<NamedTable> {
+        self.mappings.named_tables(records)
+    }
+
+    fn opened_tables(&self) -> Vec<(String, TargetTable)> {
+        self.opened.clone()
+    }
+
+    fn has_unusable_tables(&self) -> bool {
+        self.mappings.by_topic.keys().any(|topic| self.mappings.unusable_mappings(topic).next().is_some())
+    }
+
+    fn table_creations(&self, records: &[Record<'_>]) -> Vec<TableCreation> {
+        self.mappings.table_creations(records)
+    }
+
+    fn members(&self, topic: &str) -> Vec<String> {
+        self.members(topic)
+    }
+
+    fn can_name_table(&self, topic: &str, table: &str) -> bool {
+        self.names_for(topic, table).next().is_some()
     }
 
     fn letter_touches(&self, letter: &Record<'_>) -> Option<Touches> {
@@ -80,7 +117,7 @@ impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
     }
 
     fn table_warnings(&self, topic: &str, written: &BTreeSet<&str>) -> Vec<Diagnostic> {
-        self.mappings.table_warnings(topic, written)
+        [self.mappings.table_warnings(topic, written), self.unusable_tables(topic)].concat()
     }
 
     fn alteration_warning(&self, alteration: &TableAlteration) -> Option<Diagnostic> {

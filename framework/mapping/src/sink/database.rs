@@ -1,7 +1,8 @@
 //! The trait that a SQL connector implements to get a table sink.
 
 use async_trait::async_trait;
-use oncesink_engine::{Batch, SinkError, Written};
+use oncesink_engine::internal::store::events::EventKind;
+use oncesink_engine::{Batch, Failure, SinkError, Written};
 
 use crate::batch::changes::RecordPosition;
 use crate::batch::encode::TopicMappings;
@@ -17,6 +18,43 @@ use crate::table::column::Table;
 /// A row of the offsets table: the topic, the partition, the stored offset, and the sink with its tables in
 /// the form `sink: table, table`.
 pub type StoredOffsetRow = (String, i32, i64, Option<String>);
+
+/// An event about a table of a pattern: the topic, the highest stored offset of its consumer group there, the name
+/// of that group, the kind of the event and the table.
+pub type MemberEvent = (String, i64, String, String, String);
+
+/// Returns the query for [`Database::member_events`]. `text` converts a column to text.
+pub fn member_events_query(offsets: &str, events: &str, text: fn(&str) -> String) -> String {
+    let [topic, group] = ["e.topic", "e.consumer_group"].map(text);
+    let [used, dropped] = [EventKind::TableUsed, EventKind::TableDropped].map(EventKind::name);
+    format!(
+        "SELECT {topic}, o.highest, {group}, e.kind, e.reason
+           FROM {events} AS e
+           JOIN (SELECT consumer_group, topic, max(last_offset) AS highest FROM {offsets}
+                  WHERE sink LIKE '%${{%' GROUP BY consumer_group, topic) AS o
+             ON e.consumer_group = o.consumer_group AND e.topic = o.topic
+          WHERE e.kind IN ('{used}', '{dropped}')
+          ORDER BY e.id"
+    )
+}
+
+/// What the catalog says about a table that a record names.
+#[derive(Clone, Debug)]
+#[allow(missing_docs)]
+pub struct FoundTable {
+    /// The name that the table has or would have. It has a schema if the name in messages has one.
+    pub name: TableName,
+    pub exists: bool,
+    /// What the table is if no record may name it, as in `is a partition`.
+    pub forbidden: Option<&'static str>,
+}
+
+impl FoundTable {
+    /// Describes one of oncesink's own tables.
+    pub const INTERNAL: &str = "is one of oncesink's own tables";
+    /// Describes a name that the database takes for another one.
+    pub const FOLDED: &str = "is a name that the database takes for one in another case";
+}
 
 /// The database-specific part of a [`TableSink`](super::TableSink).
 ///
@@ -53,6 +91,25 @@ pub trait Database: Send + Sync + 'static {
     /// or cannot be used for a table.
     async fn vacancy(tx: &mut Self::Tx, name: &TableName) -> Result<Option<TableName>, SinkError>;
 
+    /// Looks up the tables that records name, with few queries, and returns them in the same order.
+    #[doc(hidden)]
+    async fn find_tables(tx: &mut Self::Tx, names: &[TableName]) -> Result<Vec<FoundTable>, SinkError> {
+        let _ = (tx, names);
+        Err(Failure::configuration("this connector does not support a field in table").into())
+    }
+
+    /// Sets a savepoint, if the database needs one to continue after a query has failed.
+    #[doc(hidden)]
+    async fn set_savepoint(_tx: &mut Self::Tx) -> Result<(), SinkError> {
+        Ok(())
+    }
+
+    /// Returns to the last savepoint, which remains set.
+    #[doc(hidden)]
+    async fn roll_back_to_savepoint(_tx: &mut Self::Tx) -> Result<(), SinkError> {
+        Ok(())
+    }
+
     /// Returns whether the server requires a primary key in every new table.
     #[doc(hidden)]
     async fn requires_primary_key(_tx: &mut Self::Tx) -> Result<bool, SinkError> {
@@ -74,6 +131,12 @@ pub trait Database: Send + Sync + 'static {
 
     /// Returns the offset rows of all consumer groups in this database.
     async fn feeds(tx: &mut Self::Tx) -> Result<Vec<StoredOffsetRow>, SinkError>;
+
+    /// Returns the events `table_used` and `table_dropped` of the topics that have a table pattern, oldest first.
+    #[doc(hidden)]
+    async fn member_events(_tx: &mut Self::Tx) -> Result<Vec<MemberEvent>, SinkError> {
+        Ok(Vec::new())
+    }
 
     /// Returns the tables that a plan truncates, each with the record that requests it.
     fn truncates(plan: &Self::Plan) -> Vec<(&Self::Table, RecordPosition)>;

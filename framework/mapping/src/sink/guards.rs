@@ -2,16 +2,43 @@
 
 use std::collections::BTreeSet;
 
+use oncesink_engine::internal::members::has_pattern;
 use oncesink_engine::internal::sink::ReloadNeed;
 use oncesink_engine::internal::store::StoredSinkName;
+use oncesink_engine::internal::store::events::EventKind;
 use oncesink_engine::{Batch, Class, Failure, Reason, SinkError};
 
 use super::{Database, StoredOffsetRow, TableSink};
 use crate::batch::changes::RecordPosition;
 use crate::config::TruncateAction;
+use crate::config::table_pattern::TableObstacle;
 use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::table::column::Table;
+
+/// Returns the offset rows of all consumer groups. Each member of a table pattern gets a further row, which has
+/// partition 0 and the highest offset of its topic.
+pub(super) async fn read_offset_rows<D: Database>(tx: &mut D::Tx) -> Result<Vec<StoredOffsetRow>, SinkError> {
+    let mut rows = D::feeds(tx).await?;
+    if !rows.iter().any(|(.., sink)| sink.as_deref().is_some_and(has_pattern)) {
+        return Ok(rows);
+    }
+
+    let mut members = BTreeSet::new();
+    for (topic, offset, group, kind, table) in D::member_events(tx).await? {
+        let member = (topic, offset, group, table);
+        if kind == EventKind::TableUsed.name() {
+            members.insert(member)
+        } else {
+            members.remove(&member)
+        };
+    }
+
+    rows.extend(members.into_iter().map(|(topic, offset, _, table)| {
+        (topic, 0, offset, Some(StoredSinkName::new("", &table).to_string()))
+    }));
+    Ok(rows)
+}
 
 /// Returns whether the partition of an offset row is written to this table.
 pub(super) fn writes_to_table((_, _, _, sink): &StoredOffsetRow, target: &str) -> bool {
@@ -47,28 +74,38 @@ impl<D: Database, C> TableSink<D, C> {
     /// # Errors
     /// Returns the classified database error.
     pub async fn holds_rows(&self, tx: &mut D::Tx, topic: &str) -> Result<bool, SinkError> {
-        for mapping in self
-            .mappings
-            .all_of(topic)
-            .unwrap_or_default()
-            .into_iter()
-            .filter(|mapping| (mapping.doubles() || mapping.may_double()) && mapping.absent.is_none())
-        {
-            // Custom statements and updates expect existing rows. For these, check
-            // whether any group has already written the topic here.
-            let holds = if mapping.is_statement() || mapping.mode == Mode::Update {
-                Self::was_written_from(tx, topic, mapping).await?
-            } else if mapping.may_double() {
-                // This mode expects rows from other sources, so only rows from this topic matter.
-                Self::was_written_from(tx, topic, mapping).await? && D::holds_rows(tx, &mapping.table).await?
-            } else {
-                D::holds_rows(tx, &mapping.table).await?
-            };
-            if holds {
+        for mapping in self.mappings.all_of(topic).unwrap_or_default() {
+            if Self::may_duplicate_rows(tx, topic, mapping).await? {
                 return Ok(true);
             }
         }
-        Ok(false)
+        Ok(self.has_unsuitable_table(topic))
+    }
+
+    /// Does the same as [`Self::holds_rows`] for one mapping.
+    pub(super) async fn may_duplicate_rows(
+        tx: &mut D::Tx,
+        topic: &str,
+        mapping: &Mapping<D::Table>,
+    ) -> Result<bool, SinkError> {
+        if !(mapping.doubles() || mapping.may_double()) || mapping.absent.is_some() {
+            Ok(false)
+        } else if mapping.is_statement() || mapping.mode == Mode::Update {
+            // These expect existing rows, so the question is whether any group has already written the topic here.
+            Self::was_written_from(tx, topic, mapping).await
+        } else if mapping.may_double() {
+            // This mode expects rows from other sources, so only rows from this topic matter.
+            Ok(Self::was_written_from(tx, topic, mapping).await? && D::holds_rows(tx, &mapping.table).await?)
+        } else {
+            D::holds_rows(tx, &mapping.table).await
+        }
+    }
+
+    /// Returns whether a pattern of the topic may have written tables that cannot be examined. If it has no members,
+    /// their record may have been lost together with the offsets.
+    fn has_unknown_tables(&self, topic: &str) -> bool {
+        self.mappings.has_table_pattern(topic)
+            && (self.mappings.named_mappings(topic).next().is_none() || self.has_unsuitable_table(topic))
     }
 
     /// Returns whether each table of a topic is provably empty, or is not changed by a repeated record. Unlike
@@ -85,7 +122,7 @@ impl<D: Database, C> TableSink<D, C> {
                 return Ok(false);
             }
         }
-        Ok(true)
+        Ok(!self.has_unknown_tables(topic))
     }
 
     /// Returns whether each table of a topic is provably empty, or does not exist yet.
@@ -100,7 +137,7 @@ impl<D: Database, C> TableSink<D, C> {
                 return Ok(false);
             }
         }
-        Ok(true)
+        Ok(!self.has_unknown_tables(topic))
     }
 
     /// Returns the triggers with unknown code that would fire again for the rows of a topic's filled tables.
@@ -119,7 +156,7 @@ impl<D: Database, C> TableSink<D, C> {
     }
 
     /// Returns whether any consumer group has written this topic into a table of this mapping.
-    async fn was_written_from(
+    pub(super) async fn was_written_from(
         tx: &mut D::Tx,
         topic: &str,
         mapping: &Mapping<D::Table>,
@@ -128,7 +165,7 @@ impl<D: Database, C> TableSink<D, C> {
         let is_written_by_sql =
             |table: &str| mapping.section.written_tables.iter().any(|name| name.eq_ignore_ascii_case(table));
 
-        let offset_rows = D::feeds(tx).await?;
+        let offset_rows = read_offset_rows::<D>(tx).await?;
         Ok(offset_rows.iter().any(|row| {
             let (stored_topic, _, offset, sink) = row;
             let mut tables =
@@ -159,6 +196,15 @@ impl<D: Database, C> TableSink<D, C> {
                     )
                     .into());
                 }
+            }
+
+            let is_missing = |mapping: &&Mapping<D::Table>| {
+                matches!(mapping.section.obstacle, None | Some(TableObstacle::Missing(_)))
+            };
+            let missing = self.mappings.unusable_mappings(topic).filter(is_missing);
+            let names = Vec::from_iter(missing.filter_map(|mapping| mapping.section.named_table.clone()));
+            if !names.is_empty() && D::find_tables(tx, &names).await?.iter().any(|found| found.exists) {
+                return Err(Failure::new(Class::StaleCatalog, "a missing table exists now").into());
             }
         }
         Ok(())
@@ -193,7 +239,7 @@ impl<D: Database, C> TableSink<D, C> {
                 writes_to_table(row, table)
             }
         };
-        let other = match D::feeds(tx).await?.into_iter().find(is_other) {
+        let other = match read_offset_rows::<D>(tx).await?.into_iter().find(is_other) {
             Some((topic, partition, ..)) => format!("{topic}/{partition}"),
             None if sections > 1 => "another table mapping".to_owned(),
             None => return Ok(()),

@@ -7,7 +7,7 @@
 use oncesink_engine::internal::Decision;
 use oncesink_engine::{Batch, Reason, SinkError};
 
-use super::guards::writes_to_table;
+use super::guards::{read_offset_rows, writes_to_table};
 use super::{Database, TableSink};
 use crate::map::mapping::Mapping;
 use crate::route::tombstones::describe_lone_tombstone;
@@ -17,19 +17,18 @@ impl<D: Database, C> TableSink<D, C> {
     /// Updates the surroundings of the mappings that a batch uses. Returns whether they have an obstacle,
     /// which may have been unknown when the batch was encoded.
     pub(super) async fn read_surroundings(&self, tx: &mut D::Tx, batch: &Batch) -> Result<bool, SinkError> {
-        let offset_rows = D::feeds(tx).await?;
+        let offset_rows = read_offset_rows::<D>(tx).await?;
         let mut topics = Vec::from_iter(batch.parts().iter().map(|part| &*part.topic_partition().topic));
         topics.dedup();
 
         let mut has_obstacle = false;
         for topic in topics {
             let has_several_partitions = offset_rows.iter().any(|row| row.0 == topic && row.1 > 0);
+            let of_other_topics = Vec::from_iter(offset_rows.iter().filter(|row| row.0 != topic));
 
             for mapping in self.mappings.all_of(topic).unwrap_or_default() {
                 let (surroundings, table) = (&mapping.surroundings, mapping.table.display());
-                if let Some((other, ..)) =
-                    offset_rows.iter().find(|row| row.0 != topic && writes_to_table(row, &table))
-                {
+                if let Some((other, ..)) = of_other_topics.iter().find(|row| writes_to_table(row, &table)) {
                     surroundings.other_topic.get_or_init(|| other.clone());
                 }
                 if has_several_partitions && mapping.follows_changed_keys() {

@@ -47,35 +47,52 @@ impl<D: Database, C> TableSink<D, C> {
     pub fn check_keys(&self, topic: &str, recorded: &RecordedKeys) -> Result<(), Failure> {
         let mappings = self.mappings.all_of(topic).unwrap_or_default();
 
-        for mapping in mappings.iter().filter(|mapping| mapping.infers_key) {
-            let (table, new) = (mapping.real_table(), mapping.key_names());
-            let Some(earlier) = recorded.earlier(topic, &table.display()) else { continue };
-            let is_still_named = |key: &[String]| {
-                mappings.iter().any(|other| {
-                    !other.infers_key && other.table.sql() == table.sql() && is_same(key, &other.key_names())
-                })
-            };
-
-            let replaced = match changed_key(earlier, &new, is_still_named) {
-                None => earlier.replaced.as_ref(),
-                // A reused definition can be older than the record. The writer then reads the table again.
-                Some(old) if is_unique(&**table, old) || !self.tables.is_fresh(table) => {
-                    let message = mapping
-                        .describe_key_change(old, "The old key is still unique, so the records are waiting");
-                    return Err(Failure::new(Class::SickObject, Decision::ChangedPrimaryKey.label(message)));
-                }
-                Some(_) if earlier.replaced.as_ref().is_some_and(|restored| is_same(restored, &new)) => None,
-                Some(old) => Some(old),
-            };
-            if let Some(replaced) = replaced {
-                mapping.replaced_key.get_or_init(|| replaced.clone());
-            }
+        // A table of a pattern is checked when it is opened.
+        for mapping in mappings.iter().filter(|mapping| mapping.section.table_pattern.is_none()) {
+            let is_fresh = mapping.infers_key && self.tables.is_fresh(mapping.real_table());
+            mapping.check_key(topic, recorded, &mappings, is_fresh)?;
         }
         Ok(())
     }
 }
 
 impl<T: Table> Mapping<T> {
+    /// Compares an inferred key with the recorded one. `others` are the mappings of the topic, and `is_fresh` says
+    /// that the table has just been read.
+    pub(super) fn check_key(
+        &self,
+        topic: &str,
+        recorded: &RecordedKeys,
+        others: &[&Self],
+        is_fresh: bool,
+    ) -> Result<(), Failure> {
+        let (table, new) = (self.real_table(), self.key_names());
+        let Some(earlier) = recorded.earlier(topic, &table.display()).filter(|_| self.infers_key) else {
+            return Ok(());
+        };
+        let is_still_named = |key: &[String]| {
+            others.iter().any(|other| {
+                !other.infers_key && other.table.sql() == table.sql() && is_same(key, &other.key_names())
+            })
+        };
+
+        let replaced = match changed_key(earlier, &new, is_still_named) {
+            None => earlier.replaced.as_ref(),
+            // A reused definition can be older than the record. The writer then reads the table again.
+            Some(old) if is_unique(&**table, old) || !is_fresh => {
+                let message =
+                    self.describe_key_change(old, "The old key is still unique, so the records are waiting");
+                return Err(Failure::new(Class::SickObject, Decision::ChangedPrimaryKey.label(message)));
+            }
+            Some(_) if earlier.replaced.as_ref().is_some_and(|restored| is_same(restored, &new)) => None,
+            Some(old) => Some(old),
+        };
+        if let Some(replaced) = replaced {
+            self.replaced_key.get_or_init(|| replaced.clone());
+        }
+        Ok(())
+    }
+
     /// Explains a record whose key does not fit the key columns, if these have changed. Such a record is
     /// never skipped, because it is probably valid for the old key.
     #[cold]

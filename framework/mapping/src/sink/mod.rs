@@ -18,6 +18,7 @@ mod inferred_deletes;
 mod keys;
 mod locks;
 mod lookup;
+mod members;
 mod missing_rows;
 mod open;
 mod outcome;
@@ -31,7 +32,9 @@ use std::collections::BTreeSet;
 use std::marker::PhantomData;
 
 use async_trait::async_trait;
+use oncesink_engine::internal::members::TableRequest;
 use oncesink_engine::internal::sink::{BuiltInSink, Provenance};
+use oncesink_engine::internal::tables::TargetTable;
 use oncesink_engine::store::Store;
 use oncesink_engine::tables::{Foreseen, Managed};
 use oncesink_engine::{
@@ -40,7 +43,7 @@ use oncesink_engine::{
 };
 
 pub use self::changes::{BatchChanges, TableChanges};
-pub use self::database::{Database, StoredOffsetRow};
+pub use self::database::{Database, FoundTable, MemberEvent, StoredOffsetRow, member_events_query};
 pub use self::duplicates::{blame_taken_id, blame_taken_ids};
 pub use self::locks::add_lock_steps;
 pub use self::outcome::{BatchSummary, MissingRow};
@@ -63,6 +66,8 @@ pub struct TableSink<D: Database, C = ConfiguredTableMappings> {
     mappings: TopicMappings<D::Table>,
     /// The table definitions that were read, for reuse when the sink is opened for further topics.
     tables: TableCache<D>,
+    /// The tables that were opened for patterns when this instance was made, each with its topic.
+    opened: Vec<(String, TargetTable)>,
     /// Whether the sink runs only its own SQL, or also SQL from the configuration.
     statements: Statements,
     /// Whether a configured statement calls a stored procedure, which could commit the transaction.
@@ -77,6 +82,7 @@ impl<D: Database, C> TableSink<D, C> {
         Self {
             mappings,
             tables: TableCache::new(),
+            opened: Vec::new(),
             statements: Statements::Known,
             calls_procedure: false,
             options: PhantomData,
@@ -89,14 +95,15 @@ impl<D: Database, C> TableSink<D, C> {
         &self.mappings
     }
 
-    /// Returns the names of the tables that a topic is written to. For a topic that the sink was not opened
+    /// Returns the names or the patterns of the tables that a topic is written to. For a topic that the sink was not opened
     /// for, it returns the topic's name.
     pub fn table(&self, topic: &str) -> String {
         let Ok(routes) = self.mappings.topic(topic) else { return topic.to_owned() };
 
         // Sort the names. They are part of the sink's stored identity, which must not depend on the order of
         // the sections.
-        let tables: BTreeSet<String> = routes.mappings().map(|mapping| mapping.table.display()).collect();
+        let tables: BTreeSet<String> =
+            routes.configured_mappings().map(|mapping| mapping.table.display()).collect();
         if tables.is_empty() {
             "no table".to_owned()
         } else {
@@ -185,6 +192,9 @@ impl<D: Database, C> TableSink<D, C> {
 
 impl<D: Database, C: TableSinkConfig> FindRowsByOffset for TableSink<D, C> {
     fn tables_with_source_offsets(&self, topic: &str) -> Result<Vec<TableWithSourceOffsets>, String> {
+        if self.has_unsuitable_table(topic) {
+            return Err(format!("a table of {} cannot be examined", self.table(topic)));
+        }
         self.mappings.tables_with_source_offsets(topic)
     }
 
@@ -218,6 +228,10 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
 
     async fn open_more(&self, config: C, topics: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
         Self::open_with_cache(Some(self), &config, topics, tx).await
+    }
+
+    async fn open_named(&self, request: &TableRequest, tx: &mut S::Tx) -> Result<Self, SinkError> {
+        self.open_named(request, tx).await
     }
 
     fn statements(&self) -> Statements {
@@ -274,7 +288,7 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
         let foreseen = self.mappings.foresee(records)?;
         Ok(foreseen.map(|Foreseen { alterations, sink }| Foreseen {
             alterations,
-            sink: Self { mappings: sink, tables: TableCache::new(), ..*self },
+            sink: Self { mappings: sink, tables: TableCache::new(), opened: Vec::new(), ..*self },
         }))
     }
 

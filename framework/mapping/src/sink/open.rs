@@ -3,12 +3,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use oncesink_engine::{Class, Failure, SinkError, Statements};
+use oncesink_engine::{Failure, SinkError, Statements};
 
+use super::members::concerns_one_table;
+use super::read_tables::TableCache;
 use super::{Database, TableSink};
 use crate::batch::encode::TopicMappings;
 use crate::config::{TableMappingSection, TableSinkConfig, WriteMode};
 use crate::map::expression::ParsedExpression;
+use crate::map::mapping::Mapping;
 use crate::route::topic::TableRoute;
 use crate::statement::Statement;
 
@@ -41,59 +44,23 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
         for (_, topic, sections) in &mut found {
             for (name, mut section) in config.sections(topic) {
                 let wrong = |error: String| Failure::configuration(format!("{name}: {error}"));
-                let table = if section.write_mode == WriteMode::Skip {
+                if section.write_mode == WriteMode::Skip {
                     sections.push(TableRoute::Skip(section.when));
                     continue;
-                } else if let Some(sql) = &section.sql {
-                    sink.statements = Statements::Foreign;
-                    let wrong = |error: String| wrong(sql.mistake(&format!("sql: {error}")));
-                    let statement = Statement::of(&sql.value, &section, D::DIALECT).map_err(wrong)?;
-                    sink.calls_procedure |= statement.verb == "CALL";
-                    let rejected =
-                        |failure: Failure| wrong(format!("the database rejects the statement: {failure}"));
-                    let parameters = Self::prepare(tx, statement, rejected).await?;
-
-                    if !section.is_read_only() {
-                        section.written_tables = Self::check_written_tables(tx, &sql.value).await?;
-                    }
-                    Arc::new(parameters)
-                } else {
-                    let table = section.table(topic).map_err(wrong)?;
-                    if section.creates
-                        && let Some(vacant) = D::vacancy(tx, &table).await?
-                    {
-                        let requires_primary_key = D::requires_primary_key(tx).await?;
-                        let section = TableMappingSection { requires_primary_key, ..section };
-                        sections.push(D::TABLE_FACTORY.map_absent_table(section, vacant).map_err(wrong)?);
-                        continue;
-                    }
-
-                    let table = sink.tables.get(tx, (name.clone(), table), &section, before(topic)).await?;
-                    if section.is_copy() && section.adds_columns {
-                        section.has_rows = D::holds_rows(tx, &table).await?;
-                    }
-                    table
-                };
-
-                let mut expressions = Vec::new();
-                for expression in ParsedExpression::all(&section, &*table, D::DIALECT).map_err(wrong)? {
-                    sink.statements = Statements::Foreign;
-                    let rejected = |failure: Failure| {
-                        wrong(expression.mistake(&format!(
-                            "the database rejects the expression: {failure}. Use the SQL dialect of this \
-                             database, and write a field of the record as :name"
-                        )))
-                    };
-                    let parameters = Self::prepare(tx, expression.probe.clone(), rejected).await?;
-                    expressions.push((expression, parameters));
+                }
+                if let Some(text) = section.table_pattern.as_ref().map(|pattern| pattern.text()) {
+                    sections.push(Self::open_stand_in(tx, section, text).await?.map_err(wrong)?);
+                    continue;
                 }
 
-                sections.push(
-                    D::TABLE_FACTORY
-                        .with_expressions(section, table, expressions.into())
-                        .map_err(wrong)?
-                        .into(),
-                );
+                if section.creates
+                    && let Some(vacant) = D::vacancy(tx, &section.table(topic).map_err(wrong)?).await?
+                {
+                    section.requires_primary_key = D::requires_primary_key(tx).await?;
+                    sections.push(D::TABLE_FACTORY.map_absent_table(section, vacant).map_err(wrong)?);
+                } else {
+                    sections.push(sink.open_mapping(tx, &name, topic, section, before(topic)).await?.into());
+                }
             }
         }
 
@@ -109,6 +76,60 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
         Ok(sink)
     }
 
+    fn has_tables_of(&self, topic: &str) -> bool {
+        self.mappings.all_of(topic).is_some_and(|all| all.iter().all(|mapping| mapping.absent.is_none()))
+    }
+}
+
+impl<D: Database, C> TableSink<D, C> {
+    /// Reads the table of a mapping or prepares its statement, and compiles the mapping. Messages call it `name`.
+    pub(super) async fn open_mapping(
+        &mut self,
+        tx: &mut D::Tx,
+        name: &str,
+        topic: &str,
+        mut section: TableMappingSection,
+        before: Option<&TableCache<D>>,
+    ) -> Result<Mapping<D::Table>, SinkError> {
+        let wrong = |error: String| Failure::configuration(format!("{name}: {error}"));
+
+        let table = if let Some(sql) = &section.sql {
+            self.statements = Statements::Foreign;
+            let wrong = |error: String| wrong(sql.mistake(&format!("sql: {error}")));
+            let statement = Statement::of(&sql.value, &section, D::DIALECT).map_err(wrong)?;
+            self.calls_procedure |= statement.verb == "CALL";
+            let rejected = |failure: Failure| wrong(format!("the database rejects the statement: {failure}"));
+            let parameters = Self::prepare(tx, statement, rejected).await?;
+
+            if !section.is_read_only() {
+                section.written_tables = Self::check_written_tables(tx, &sql.value).await?;
+            }
+            Arc::new(parameters)
+        } else {
+            let table = section.table(topic).map_err(wrong)?;
+            let table = self.tables.get(tx, (name.to_owned(), table), &section, before).await?;
+            if section.is_copy() && section.adds_columns {
+                section.has_rows = D::holds_rows(tx, &table).await?;
+            }
+            table
+        };
+
+        let mut expressions = Vec::new();
+        for expression in ParsedExpression::all(&section, &*table, D::DIALECT).map_err(wrong)? {
+            self.statements = Statements::Foreign;
+            let rejected = |failure: Failure| {
+                wrong(expression.mistake(&format!(
+                    "the database rejects the expression: {failure}. Use the SQL dialect of this database, and \
+                     write a field of the record as :name"
+                )))
+            };
+            let parameters = Self::prepare(tx, expression.probe.clone(), rejected).await?;
+            expressions.push((expression, parameters));
+        }
+
+        Ok(D::TABLE_FACTORY.with_expressions(section, table, expressions.into()).map_err(wrong)?)
+    }
+
     /// Prepares a statement from the configuration. `rejected` describes an error that a retry cannot fix.
     async fn prepare(
         tx: &mut D::Tx,
@@ -116,11 +137,7 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
         rejected: impl FnOnce(Failure) -> Failure,
     ) -> Result<D::Table, SinkError> {
         D::prepare(tx, statement).await.map_err(|error| match error {
-            SinkError::Failed(failure)
-                if !matches!(failure.class, Class::Transient | Class::Timeout | Class::WrongServer) =>
-            {
-                rejected(failure).into()
-            }
+            SinkError::Failed(failure) if concerns_one_table(&failure) => rejected(failure).into(),
             passing => passing,
         })
     }
@@ -132,9 +149,5 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
             names.extend(D::check_written_table(tx, &table).await?);
         }
         Ok(Vec::from_iter(names))
-    }
-
-    fn has_tables_of(&self, topic: &str) -> bool {
-        self.mappings.all_of(topic).is_some_and(|all| all.iter().all(|mapping| mapping.absent.is_none()))
     }
 }

@@ -13,6 +13,7 @@ use oncesink_engine::SinkError;
 use crate::config::TableMappingSection;
 use crate::config::template::TableName;
 use crate::sink::Database;
+use crate::table::column::Table;
 
 /// Table definitions, keyed by the name of a section and the table name that the section gives.
 #[derive(Debug)]
@@ -59,7 +60,18 @@ impl<D: Database> TableCache<D> {
         self.fresh.iter().any(|fresh| Arc::ptr_eq(fresh, table))
     }
 
+    /// Returns whether a definition is that of this table. The name has the form that messages use.
+    pub(crate) fn has(&self, table: &str) -> bool {
+        self.by_names.values().any(|known| known.display() == table)
+    }
+
     fn same(&self, table: &D::Table) -> Option<Arc<D::Table>> {
         self.fresh.iter().find(|fresh| D::is_same(fresh, table)).cloned()
+    }
+}
+
+impl<D: Database> Clone for TableCache<D> {
+    fn clone(&self) -> Self {
+        Self { by_names: self.by_names.clone(), fresh: self.fresh.clone() }
     }
 }

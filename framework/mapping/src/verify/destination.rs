@@ -181,6 +181,15 @@ fn last_record_wins<T: Table>(mapping: &Mapping<T>) -> bool {
         && mapping.tombstones != TombstonePolicy::Skip
 }
 
+pub(crate) fn target_table<T: Table>(mapping: &Mapping<T>) -> TargetTable {
+    let sql = mapping.absent.is_none().then(|| mapping.table.sql());
+    let mut table = TargetTable::new(mapping.table.display(), sql, must_start_empty(mapping));
+    table.can_duplicate = mapping.doubles() || mapping.may_double();
+    table.repeats_triggers = mapping.repeated_triggers().next().is_some();
+    table.access = mapping_access(mapping);
+    table
+}
+
 #[doc(hidden)]
 impl<T: Table> TopicMappings<T> {
     /// Returns the statements of a topic's mappings with the option `sql`.
@@ -195,15 +204,7 @@ impl<T: Table> TopicMappings<T> {
     }
 
     pub(crate) fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
-        let table = |mapping: &Mapping<T>| {
-            let sql = mapping.absent.is_none().then(|| mapping.table.sql());
-            let mut table = TargetTable::new(mapping.table.display(), sql, must_start_empty(mapping));
-            table.can_duplicate = mapping.doubles() || mapping.may_double();
-            table.repeats_triggers = mapping.repeated_triggers().next().is_some();
-            table.access = mapping_access(mapping);
-            table
-        };
-        self.all_of(topic).into_iter().flatten().map(table).collect()
+        self.all_of(topic).into_iter().flatten().map(target_table).collect()
     }
 
     /// Returns the existing tables that the mappings write, sorted by name.

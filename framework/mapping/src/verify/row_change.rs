@@ -3,6 +3,7 @@
 //! Invariant: no statement is built here, so neither custom SQL nor the expression of a column can run.
 
 use std::collections::BTreeMap;
+use std::collections::HashMap;
 
 use oncesink_engine::{BadRecord, Failure, Reason, Record};
 use serde::{Deserialize, Serialize};
@@ -191,9 +192,11 @@ impl<T: Table> TopicMappings<T> {
         records: &[Record<'_>],
     ) -> Result<Vec<RecordChanges>, Failure> {
         let topic = self.topic(topic)?;
+        let by_name: HashMap<_, _> =
+            destinations.iter().enumerate().map(|one| (one.1.table.sql(), one)).collect();
         let by_section = Vec::from_iter(topic.sections.iter().map(|section| {
             let name = section.mapping().filter(|mapping| !mapping.is_statement())?.table.sql();
-            destinations.iter().enumerate().find(|(_, destination)| destination.table.sql() == name)
+            by_name.get(&name).copied()
         }));
 
         let (arena, mut buffers) = (RecordArena::default(), Buffers::default());
@@ -206,6 +209,14 @@ impl<T: Table> TopicMappings<T> {
             let routed = router.route(record, &mut |step| {
                 if step.action == RowAction::ExpectNoRow {
                     return Ok(());
+                }
+                // The sink writes nothing for a record that names no member, unless that only deletes.
+                if step.mapping.is_stand_in()
+                    && let Some(bad) = step.mapping.without_named_table(step.input.tested)
+                    && step.action != RowAction::Nothing
+                    && (step.action == RowAction::Write || bad.reason != Reason::MissingTable)
+                {
+                    found.rejection = found.rejection.or(Some(bad.code()));
                 }
                 if step.action == RowAction::Nothing || step.mapping.absent.is_some() {
                     found.has_unknown_fields |= step.check_unread_fields(&[]).is_err();

@@ -9,6 +9,7 @@ use super::RecordJudgement;
 use crate::model::diagnostic::Diagnostic;
 use crate::model::error::{Failure, SinkError};
 use crate::model::hazards::TopicHazards;
+use crate::model::members::{NamedTable, TableCreation};
 use crate::model::preview::Touches;
 use crate::model::record::Record;
 use crate::model::recorded_keys::RecordedKeys;
@@ -96,6 +97,47 @@ pub trait SinkFacts: Send + Sync {
     fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
         let _ = topic;
         Vec::new()
+    }
+
+    /// Returns whether the records of a topic name their tables. See [`members`](crate::model::members).
+    fn has_table_pattern(&self, topic: &str) -> bool {
+        let _ = topic;
+        false
+    }
+
+    /// Returns the tables that these records name, and that are not open.
+    fn named_tables(&self, records: &[Record<'_>]) -> Vec<NamedTable> {
+        let _ = records;
+        Vec::new()
+    }
+
+    /// Returns the tables that [`open_named`](crate::Sink::open_named) has opened for this instance, each with
+    /// its topic.
+    fn opened_tables(&self) -> Vec<(String, TargetTable)> {
+        Vec::new()
+    }
+
+    /// Returns whether that call has also found tables that are missing or cannot be written.
+    fn has_unusable_tables(&self) -> bool {
+        false
+    }
+
+    /// Plans the missing tables that the sink may create for these records.
+    fn table_creations(&self, records: &[Record<'_>]) -> Vec<TableCreation> {
+        let _ = records;
+        Vec::new()
+    }
+
+    /// Returns the tables that are open for the patterns of a topic.
+    fn members(&self, topic: &str) -> Vec<String> {
+        let _ = topic;
+        Vec::new()
+    }
+
+    /// Returns whether a pattern of the topic can name a table. The name has the form that messages use.
+    fn can_name_table(&self, topic: &str, table: &str) -> bool {
+        let _ = (topic, table);
+        false
     }
 
     /// Returns whether the key of a record's row comes from its value, and is not in its Kafka key.

@@ -13,6 +13,7 @@ use crate::model::accounting::Written;
 use crate::model::batch::{Batch, Encoded};
 use crate::model::custom_sink::{CallSupervisor, catch_panic};
 use crate::model::error::{Failure, SinkError};
+use crate::model::members::TableRequest;
 use crate::model::preview::{Account, Origin, Preview};
 use crate::model::record::Record;
 use crate::model::sink::{ConnectorFacts, Sink, SinkFacts, TransactionKind};
@@ -90,6 +91,11 @@ pub trait OpenSink: Any + Send + Sync {
     fn facts(&self) -> &dyn SinkFacts;
     fn transaction_kind(&self) -> TransactionKind;
     fn target(&self, topic: &str) -> String;
+    async fn open_named(
+        &self,
+        request: &TableRequest,
+        tx: &mut ErasedHandle,
+    ) -> Result<Box<dyn OpenSink>, SinkError>;
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
     async fn can_start_over(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
     async fn is_known_empty(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
@@ -135,6 +141,14 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
 
     fn target(&self, topic: &str) -> String {
         self.sink.target(topic)
+    }
+
+    async fn open_named(
+        &self,
+        request: &TableRequest,
+        tx: &mut ErasedHandle,
+    ) -> Result<Box<dyn OpenSink>, SinkError> {
+        Ok(Self::boxed(self.sink.open_named(request, tx.get_mut()).await?, Arc::clone(&self.calls)))
     }
 
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError> {

@@ -55,13 +55,14 @@ use crate::config::{KafkaSection, SinkConfig, SinkSection};
 use crate::model::diagnostic::Severity;
 use crate::model::error::{Class, Failure};
 use crate::model::inbox::{self, SeenIds};
+use crate::model::members::TableRequest;
 use crate::model::record::TopicPartition;
 use crate::model::recorded_keys::check_keys;
 use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::built_in;
 use crate::model::store::{Identity, Store};
-use crate::model::tables::table_diagnostics;
+use crate::model::tables::{self, table_diagnostics};
 use crate::runtime::erased::{ErasedConfig, ErasedConnector, ErasedHandle, ErasedStore, OpenSink};
 use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::completeness::CompletenessTracker;
@@ -72,7 +73,7 @@ use crate::runtime::supervisor::start_decision::{StartGuard, TopicStarts};
 use crate::runtime::supervisor::startup_retry::StartupRetry;
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::supervisor::table_owners::SwapGuard;
-use crate::runtime::writer::{ConfigSource, open_erased};
+use crate::runtime::writer::{ConfigSource, open_erased, open_named_erased};
 
 /// The name of a topic, and the name of its target as messages display it.
 pub(crate) type TopicAndTarget = (Arc<str>, String);
@@ -441,6 +442,9 @@ pub(super) async fn open_targets(
         opened.map_err(|failure| retry_unless_config_error(failure).of_sink(&settings.name))?;
     drop(session);
 
+    let has_patterns = names.iter().any(|topic| sink.facts().has_table_pattern(topic));
+    let sink = if has_patterns { open_members(store, &*sink).await? } else { sink };
+
     for (copy, topic) in settings.copies.iter().flat_map(|copy| names.iter().map(move |topic| (copy, topic)))
     {
         if let Some(refusal) = copy.refusal(&settings.name, topic, sink.facts().can_duplicate(topic)) {
@@ -456,6 +460,16 @@ pub(super) async fn open_targets(
 
     let topic_targets = names.iter().map(|topic| (topic.as_str().into(), sink.target(topic))).collect();
     Ok(OpenedTargets { sink: Some(sink), topic_targets })
+}
+
+/// Opens the members of a sink's table patterns.
+async fn open_members(store: &ErasedStore, sink: &dyn OpenSink) -> Result<Box<dyn OpenSink>, Failure> {
+    // The check of oncesink's own tables names the fix for a missing table or privilege.
+    store.verify().await.map_err(retry_own_table_error)?;
+    let request = TableRequest::of_members(tables::of(store)?.membership().await?);
+
+    let opened = open_named_erased(store, store.connect().await?, sink, &request).await;
+    opened.map(|(_, sink)| sink).map_err(retry_unless_config_error)
 }
 
 /// Makes a fatal failure to open the sink retryable, unless the configuration is wrong. Any other cause, such

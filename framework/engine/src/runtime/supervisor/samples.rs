@@ -20,12 +20,15 @@ use crate::config::SinkConfig;
 use crate::model::batch::Part;
 use crate::model::diagnostic::{Diagnostic, Shown};
 use crate::model::error::{BadRecord, Class, Failure, SinkError};
+use crate::model::members::TableRequest;
 use crate::model::position::StartPolicy;
 use crate::model::record::{Record, TopicPartition};
 use crate::model::settings::OnBadRecord;
 use crate::model::store::Store;
+use crate::model::tables;
 use crate::runtime::erased::{ErasedStore, OpenSink};
 use crate::runtime::supervisor::starts;
+use crate::runtime::writer::open_named_erased;
 use crate::util::command_hints;
 use crate::util::plural::counted;
 
@@ -79,7 +82,8 @@ pub(crate) async fn look(
         undecided.extend(account.may_need_decision.then_some(topic));
         let names_places =
             !account.places.is_empty() || account.has_conditions || account.has_ambiguous_columns;
-        if names_places || settings.on_bad_record != OnBadRecord::Stop || !sink.managed(topic).is_empty() {
+        let tables_follow_records = !sink.managed(topic).is_empty() || sink.facts().has_table_pattern(topic);
+        if names_places || settings.on_bad_record != OnBadRecord::Stop || tables_follow_records {
             places.extend((0..*count).map(|partition| TopicPartition::new(Arc::clone(topic), partition)));
         }
     }
@@ -89,6 +93,7 @@ pub(crate) async fn look(
 
     let sampler = Arc::new(Sampler {
         settings: settings.clone(),
+        store: Arc::clone(store),
         monitor: monitor.clone(),
         sink: Arc::clone(sink),
         slots: Semaphore::new(CONCURRENT_TOPICS),
@@ -136,6 +141,7 @@ type PartitionRange = (TopicPartition, PartitionBounds);
 /// The state that the checks of all topics share.
 struct Sampler {
     settings: SinkConfig,
+    store: Arc<ErasedStore>,
     monitor: Monitor,
     sink: Arc<dyn OpenSink>,
     slots: Semaphore,
@@ -186,7 +192,7 @@ impl Sampler {
 
     /// Checks the first records of a topic. Before it returns a refusal, it checks the last records too.
     async fn check(&self, sampled: &SampledTopic) -> Result<Option<Failure>, Failure> {
-        let (settings, sink, topic) = (&self.settings, &*self.sink, &*sampled.name);
+        let (settings, topic) = (&self.settings, &*sampled.name);
         let ranges = in_time(self.unread(sampled)).await?;
         let first = self.read(topic, &ranges).await?;
         let refusal = |why| Failure::fatal(format!("sinks.{}: topic {topic}: {why}", settings.name));
@@ -196,6 +202,7 @@ impl Sampler {
             return Ok(Some(refusal(why)));
         }
 
+        let sink = &*self.sink_for(topic, &[&first]).await?;
         let foreseen =
             sink.foresee(&Vec::from_iter(first.iter().flat_map(Part::records))).map_err(refused_ddl)?;
         let altered = foreseen.as_ref().map_or(sink, |foreseen| &*foreseen.sink);
@@ -207,6 +214,7 @@ impl Sampler {
 
         // An old topic may begin with records of another kind.
         let last = self.read(topic, &last_records(ranges)).await?;
+        let sink = &*self.sink_for(topic, &[&first, &last]).await?;
         if let Some(why) = misfit.and(failed_check(sink, topic, &last)) {
             return Ok(Some(refusal(why)));
         }
@@ -233,21 +241,41 @@ impl Sampler {
             topic.places.iter().zip(ends).filter_map(|(place, ends)| Some((place.clone(), ends.ok()?)));
         let logs = Vec::from_iter(logs);
 
-        let find = |samples: &[&[Part]]| {
-            let records = Vec::from_iter(samples.iter().copied().flatten().flat_map(Part::records));
-            self.sink
-                .account(&topic.name, &records)?
-                .diagnostics
-                .into_iter()
-                .find(|one| one.decision.is_some())
-        };
         let last = self.read(&topic.name, &last_records(logs.clone())).await?;
-        if find(&[next, &last]).is_none() {
+        if self.decision_in(&topic.name, &[next, &last]).await?.is_none() {
             return Ok(None);
         }
 
         let oldest = self.read(&topic.name, &logs).await?;
-        Ok(find(&[next, &last, &oldest]))
+        self.decision_in(&topic.name, &[next, &last, &oldest]).await
+    }
+
+    async fn decision_in(&self, topic: &str, samples: &[&[Part]]) -> Result<Option<Diagnostic>, Failure> {
+        let records = Vec::from_iter(samples.iter().copied().flatten().flat_map(Part::records));
+        let account = self.sink_for(topic, samples).await?.account(topic, &records).unwrap_or_default();
+        Ok(account.diagnostics.into_iter().find(|one| one.decision.is_some()))
+    }
+
+    /// Returns the sink with the tables that some sampled records name. None of them becomes a member.
+    async fn sink_for(&self, topic: &str, samples: &[&[Part]]) -> Result<Arc<dyn OpenSink>, Failure> {
+        let records = Vec::from_iter(samples.iter().copied().flatten().flat_map(Part::records));
+        let named = self.sink.facts().named_tables(&records);
+        if named.is_empty() {
+            return Ok(Arc::clone(&self.sink));
+        }
+
+        let open = async {
+            let membership = tables::of(&*self.store)?.membership().await?;
+            let accepts_rows = self.settings.accepts_rows() || self.settings.start_group.is_some();
+            let request = TableRequest { named, membership, accepts_rows, ..TableRequest::default() };
+            open_named_erased(&self.store, self.store.connect().await?, &*self.sink, &request).await
+        };
+        let (_, sink) = in_time(open).await?;
+
+        for parts in samples {
+            self.fetch_schemas(&*sink, topic, parts).await?;
+        }
+        Ok(Arc::from(sink))
     }
 
     /// Returns the unread part of each partition of a topic.
@@ -271,20 +299,28 @@ impl Sampler {
 
     /// Reads the first records of these ranges, and fetches the schemas that the sink looks up for them.
     async fn read(&self, topic: &str, ranges: &[PartitionRange]) -> Result<Vec<Part>, Failure> {
-        let (settings, sink) = (&self.settings, &*self.sink);
+        let settings = &self.settings;
         let read = self.monitor.sample(&settings.group, ranges, SAMPLED, settings.schemas.is_glue());
         let parts = in_time(async { read.await.map_err(starts::from_kafka) }).await?;
+
         settings.schemas.serve(&parts);
-        if settings.schemas.has_registry() {
-            let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
-            let ask = || drop((sink.account(topic, &records), all_bad(sink, settings, &parts)));
-            let mut budget = self.schema_budget.lock().await;
-            let began = Instant::now();
-            let fetched = tokio::time::timeout(*budget, settings.schemas.answer(&records, ask)).await;
-            *budget = budget.saturating_sub(began.elapsed());
-            fetched.map_err(|_| Failure::new(Class::Timeout, "fetching their schemas timed out"))??;
-        }
+        self.fetch_schemas(&*self.sink, topic, &parts).await?;
         Ok(parts)
+    }
+
+    async fn fetch_schemas(&self, sink: &dyn OpenSink, topic: &str, parts: &[Part]) -> Result<(), Failure> {
+        let settings = &self.settings;
+        if !settings.schemas.has_registry() {
+            return Ok(());
+        }
+
+        let records: Vec<Record<'_>> = parts.iter().flat_map(Part::records).collect();
+        let ask = || drop((sink.account(topic, &records), all_bad(sink, settings, parts)));
+        let mut budget = self.schema_budget.lock().await;
+        let began = Instant::now();
+        let fetched = tokio::time::timeout(*budget, settings.schemas.answer(&records, ask)).await;
+        *budget = budget.saturating_sub(began.elapsed());
+        fetched.map_err(|_| Failure::new(Class::Timeout, "fetching their schemas timed out"))?
     }
 }
 
@@ -356,10 +392,10 @@ fn all_bad(sink: &dyn OpenSink, settings: &SinkConfig, parts: &[Part]) -> Option
     for record in parts.iter().flat_map(Part::records) {
         let without_id = settings.dedupe.as_ref().and_then(|dedupe| dedupe.refuses(&record));
         match without_id.map_or_else(|| sink.preview(&record), |bad| Err(bad.into())) {
-            Err(SinkError::Bad(bad)) => {
+            Err(SinkError::Bad(bad)) if !bad.iter().any(|bad| bad.reason.waits()) => {
                 first = first.or(bad.into_iter().next());
             }
-            // The record is not bad, or the sink does not support previews.
+            // The record is not bad, or only lacks its table, or the sink does not support previews.
             _ => return None,
         }
     }

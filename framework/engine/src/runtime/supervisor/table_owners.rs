@@ -15,6 +15,8 @@ use std::time::Duration;
 use crate::clients::kafka::Monitor;
 use crate::config::SinkConfig;
 use crate::model::error::{Failure, SinkError};
+use crate::model::members::with_members;
+use crate::model::sink::SinkFacts;
 use crate::model::store::Store;
 use crate::model::tables::{GroupTargetTable, TableOwners, target_tables};
 use crate::model::topics::Topics;
@@ -70,7 +72,13 @@ pub(super) async fn refuse_conflicts(
     may_record: bool,
 ) -> Result<(), Failure> {
     let name = &settings.name;
-    for conflict in conflicts(store, &settings.group, targets, may_record).await? {
+    let targets = Vec::from_iter(
+        targets
+            .iter()
+            .map(|(topic, target)| (Arc::clone(topic), with_members(target, sink.facts().members(topic)))),
+    );
+
+    for conflict in conflicts(store, &settings.group, &targets, may_record).await? {
         if conflict.is_swapped {
             let message = conflict.swapped_message(&settings.group);
             return Err(Failure::configuration(format!("sinks.{name}: {message}")));
@@ -152,12 +160,32 @@ impl SwapGuard {
             Vec::from_iter(topics.iter().map(|topic| (Arc::from(&**topic), sink.target(topic))));
         targets.retain(|(_, target)| target_tables(target).any(|table| read.contains(table)));
 
-        let found = conflicts(store, &self.group, &targets, false).await?;
-        if let Some(conflict) = found.iter().find(|conflict| conflict.is_swapped) {
-            return Err(Failure::configuration(conflict.swapped_message(&self.group)));
-        }
+        self.refuse_swapped(store, &targets).await?;
         self.suspected().retain(|topic| !targets.iter().any(|(checked, _)| **checked == **topic));
         Ok(())
+    }
+
+    /// Fails if a table that a sink has just opened for a pattern is swapped.
+    pub(crate) async fn check_opened_tables(
+        &self,
+        store: &ErasedStore,
+        sink: &dyn SinkFacts,
+    ) -> Result<(), Failure> {
+        let opened = sink.opened_tables().into_iter().map(|(topic, table)| (Arc::from(topic), table.name));
+        let targets = Vec::from_iter(opened);
+        if targets.is_empty() { Ok(()) } else { self.refuse_swapped(store, &targets).await }
+    }
+
+    async fn refuse_swapped(
+        &self,
+        store: &ErasedStore,
+        targets: &[(Arc<str>, String)],
+    ) -> Result<(), Failure> {
+        let found = conflicts(store, &self.group, targets, false).await?;
+        match found.iter().find(|conflict| conflict.is_swapped) {
+            Some(conflict) => Err(Failure::configuration(conflict.swapped_message(&self.group))),
+            None => Ok(()),
+        }
     }
 
     fn suspected(&self) -> MutexGuard<'_, BTreeSet<String>> {

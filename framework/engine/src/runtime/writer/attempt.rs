@@ -135,6 +135,8 @@ pub struct WriteAttempt {
     /// Lets the writer withdraw the attempt, which cancels it, until COMMIT is sent.
     pub gate: Arc<CommitGate>,
     pub policy: OnBadRecord,
+    /// Whether a table that has rows may join a pattern.
+    pub accepts_rows: bool,
     /// The deduplication state, if the sink has `dedupe`.
     pub inbox: Option<Arc<DedupeState>>,
     /// The check for swapped tables, if the attempt belongs to a running sink.
@@ -394,7 +396,7 @@ fn as_transient_refusal(failure: Failure) -> Failure {
 
 /// Turns a failure that would prevent a start into `SickObject`, the class for one unusable table. A running
 /// sink waits for that table, and other tables continue.
-fn as_table_failure(failure: Failure) -> Failure {
+pub(super) fn as_table_failure(failure: Failure) -> Failure {
     match failure.class {
         Class::Fatal | Class::StaleCatalog | Class::BadRecord => {
             Failure { class: Class::SickObject, ..failure }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::model::error::{Class, Failure, SinkError};
+use crate::model::members::TableRequest;
 use crate::model::sink::{ConnectorFacts, Sink, Statements};
 use crate::model::store::Store;
 use crate::runtime::erased::{ErasedHandle, ErasedStore, OpenSink, SinkOpener};
@@ -33,6 +34,33 @@ pub(crate) async fn open_erased(
 ) -> Result<(ErasedHandle, Box<dyn OpenSink>), Failure> {
     let mut tx = begin(store, session, config.connector()).await?;
     let opened = config.open(previous_sink, &Vec::from_iter(topics.iter().cloned()), &mut tx).await;
+    end(store, tx, opened).await
+}
+
+/// Opens further tables for the patterns of a sink whose type is known.
+///
+/// # Errors
+/// Returns the failure of the sink or the store.
+pub async fn open_named_on<S: Store, K: Sink<S>>(
+    store: &S,
+    session: S::Session,
+    sink: &K,
+    request: &TableRequest,
+) -> Result<(S::Session, K), Failure> {
+    let mut tx = begin(store, session, ConnectorFacts::of::<S, K>()).await?;
+    let opened = sink.open_named(request, &mut tx).await;
+    end(store, tx, opened).await
+}
+
+/// Opens further tables for the patterns of any sink.
+pub(crate) async fn open_named_erased(
+    store: &ErasedStore,
+    session: ErasedHandle,
+    sink: &dyn OpenSink,
+    request: &TableRequest,
+) -> Result<(ErasedHandle, Box<dyn OpenSink>), Failure> {
+    let mut tx = begin(store, session, sink.connector()).await?;
+    let opened = sink.open_named(request, &mut tx).await;
     end(store, tx, opened).await
 }
 

@@ -96,6 +96,8 @@ pub(crate) struct WriterSettings {
     pub(crate) group: Arc<str>,
     /// What to do with bad records.
     pub(crate) policy: OnBadRecord,
+    /// Whether a table that has rows may join a pattern.
+    pub(crate) accepts_rows: bool,
     /// The number of bad records at which the partition stops, because they indicate an outage.
     pub(crate) bad_records_max: Option<BadRecordsMax>,
     /// The log of bad records, which all writers of the sink share.

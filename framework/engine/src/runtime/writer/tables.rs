@@ -12,7 +12,13 @@ impl WriteAttempt {
         mut connection: SinkConnection,
     ) -> Result<SinkConnection, TransactionOutcome> {
         let mut rounds = TablePreparation::default();
-        while !self.is_ready(&connection.sink, &mut rounds).await? {
+        loop {
+            let is_new = connection.sink.number == self.next_sink_number;
+            connection = self.open_named_tables(connection).await?;
+            if self.is_ready(&connection.sink, is_new, &mut rounds).await? {
+                return Ok(connection);
+            }
+
             // All sinks that one attempt opens have the same number, so the cached encoding must be cleared.
             self.batch.last_encoding = None;
             self.must_reopen_sink = true;
@@ -21,12 +27,13 @@ impl WriteAttempt {
                 .await?
                 .map_err(TransactionOutcome::RolledBack)?;
         }
-        Ok(connection)
     }
 
+    /// `is_new` says that this attempt has read the definitions of all tables of the sink.
     async fn is_ready(
         &mut self,
         sink: &OpenedSink,
+        is_new: bool,
         rounds: &mut TablePreparation,
     ) -> Result<bool, TransactionOutcome> {
         let mut managed: Vec<Managed> =
@@ -35,7 +42,7 @@ impl WriteAttempt {
             return Ok(true);
         }
 
-        let (is_new, topics) = (sink.number == self.next_sink_number, self.batch_topics());
+        let topics = self.batch_topics();
         // An existing table is recorded once per new sink. A missing table must not block other topics.
         managed.retain(|table| if table.exists { is_new } else { topics.contains(&table.topic) });
 

@@ -26,6 +26,7 @@ use crate::model::decision::Decision;
 use crate::model::error::{Class, Failure};
 use crate::model::hazards::refuse_own_hazards;
 use crate::model::inbox::{self, DedupeOptions};
+use crate::model::members::{TableAdmission, TableRequest};
 use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
 use crate::model::recorded_keys::check_keys;
@@ -37,7 +38,7 @@ use crate::model::store::built_in;
 use crate::model::tables::{self, TablePreparation};
 use crate::runtime::supervisor::preflight::refuse_other_connector;
 use crate::runtime::supervisor::refuse_swapped;
-use crate::runtime::writer::{ConfigSource, open_on};
+use crate::runtime::writer::{ConfigSource, open_named_on, open_on};
 use crate::util::back_off::back_off;
 use crate::util::partition_log::log_partition;
 
@@ -214,6 +215,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
         let batches = self.batches(&letters);
         for offsets in &batches {
+            self.open_named_tables(&mut pass, offsets).await?;
             self.make_tables(&mut pass, offsets).await?;
         }
 
@@ -232,6 +234,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             {
                 self.read_log(&mut pass, now.offset).await?;
             }
+            // A sink remembers only the missing tables of the records that it was last opened for.
+            self.open_named_tables(&mut pass, offsets).await?;
             let contents = self.timed(self.letters.contents(place, offsets)).await?;
             if self.permissions.checks_order() {
                 self.begin_batch(&mut pass, &records(place, &contents)?).await?;
@@ -270,13 +274,57 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     async fn sink(&mut self, place: &TopicPartition) -> Result<K, Failure> {
         let (session, topics) = (self.connect().await?, BTreeSet::from([place.topic.to_string()]));
-        let (session, sink) =
+        let (session, mut sink) =
             self.timed(open_on::<S, K>(self.store, session, (self.config)()?, &topics)).await?;
         self.session = Some(session);
+
+        if sink.built_in().has_table_pattern(&place.topic) {
+            let membership = self.timed(tables::of(&**self.store)?.membership()).await?;
+            sink = self.with_tables(&sink, &TableRequest::of_members(membership)).await?;
+        }
 
         refuse_own_hazards(sink.built_in(), &topics)?;
         self.timed(check_keys(&**self.store, sink.built_in(), &topics)).await?;
         Ok(sink)
+    }
+
+    async fn with_tables(&mut self, sink: &K, request: &TableRequest) -> Result<K, Failure> {
+        let session = self.connect().await?;
+        let (session, sink) = self.timed(open_named_on(&**self.store, session, sink, request)).await?;
+        self.session = Some(session);
+        Ok(sink)
+    }
+
+    /// Opens, creates and records the tables that these dead letters name.
+    async fn open_named_tables(
+        &mut self,
+        pass: &mut PartitionReplay<K>,
+        offsets: &[i64],
+    ) -> Result<(), Failure> {
+        if !pass.sink.built_in().has_table_pattern(&pass.place.topic) {
+            return Ok(());
+        }
+
+        let store = self.store;
+        let (tables, part) = (tables::of(&**store)?, self.records(&pass.place, offsets).await?);
+        let letters = Vec::from_iter(part.records());
+        let mut admission = TableAdmission::new(self.settings.accepts_rows());
+
+        loop {
+            let named = self.schemas.answer(&letters, || pass.sink.built_in().named_tables(&letters)).await?;
+            if named.is_empty() {
+                return Ok(());
+            }
+
+            let request = self.timed(admission.request(&*tables, named)).await?;
+            pass.sink = self.with_tables(&pass.sink, request).await?;
+
+            let facts = pass.sink.built_in();
+            let creations = self.schemas.answer(&letters, || facts.table_creations(&letters)).await?;
+            if self.timed(admission.admit(&*tables, facts, creations)).await? {
+                return Ok(());
+            }
+        }
     }
 
     /// Creates tables and adds columns for these dead letters, if the sink manages its tables. This must

@@ -13,7 +13,7 @@ use super::preceding::Preceding;
 use super::target::{Overtaken, TargetStage};
 use crate::batch::changes::Changes;
 use crate::batch::equal_keys::EqualKeys;
-use crate::batch::order::OrderRules;
+use crate::batch::order::{OrderRules, TopicOrder};
 use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
@@ -24,6 +24,8 @@ pub(super) struct CurrentStage<'m, T> {
     used_targets: Vec<usize>,
     /// The topic of the stage, if it has several table mappings. Such a topic shares no stage with another.
     multi_mapping_topic: Option<&'m TopicRoutes<T>>,
+    /// The topic of the current records, and its order.
+    order: (Option<&'m TopicRoutes<T>>, TopicOrder),
     /// The bytes that the batch's first pass reserves, which is usually its only pass. It is zero afterwards.
     first_pass_capacity: usize,
     pub(super) preceding: Preceding,
@@ -37,6 +39,7 @@ impl<'m, T: Table> CurrentStage<'m, T> {
             by_target,
             used_targets: Vec::new(),
             multi_mapping_topic: None,
+            order: (None, TopicOrder::default()),
             first_pass_capacity,
             preceding,
         }
@@ -44,6 +47,10 @@ impl<'m, T: Table> CurrentStage<'m, T> {
 
     /// Prepares for the records of a topic, and ends the stage if they cannot share it.
     pub(super) fn enter_topic(&mut self, topic: &'m TopicRoutes<T>, finished: &mut Vec<(usize, Changes)>) {
+        if !self.order.0.is_some_and(|current| std::ptr::eq(current, topic)) {
+            self.order = (Some(topic), TopicOrder::new(topic));
+        }
+
         let has_several_mappings = topic.mappings().nth(1).is_some();
         let can_share_stage = match self.multi_mapping_topic {
             Some(current) => std::ptr::eq(current, topic),
@@ -74,8 +81,15 @@ impl<'m, T: Table> CurrentStage<'m, T> {
             return Ok(true);
         }
 
-        let Some(topic) = self.multi_mapping_topic else { return Ok(false) };
-        for &other in &topic.targets {
+        // Among many tables, most steps must not have to ask each of them.
+        let (_, order) = &self.order;
+        let may_overtake =
+            order.has_common_rows || (pending.removes_rows && !order.has_only_unrelated_tables);
+        if self.multi_mapping_topic.is_none() || !may_overtake {
+            return Ok(false);
+        }
+
+        for &other in &self.used_targets {
             let overtaken = match other.cmp(&pending.target) {
                 Ordering::Greater => Overtaken::LaterTarget,
                 Ordering::Less if pending.removes_rows => Overtaken::EarlierTarget,
@@ -83,8 +97,7 @@ impl<'m, T: Table> CurrentStage<'m, T> {
                 Ordering::Less | Ordering::Equal => continue,
             };
 
-            // A target without changes in this stage cannot be overtaken.
-            let Some(Some(stage)) = self.by_target.get(other) else { continue };
+            let Some(stage) = &self.by_target[other] else { continue };
             if stage.must_not_be_overtaken(pending, overtaken)? {
                 return Ok(true);
             }
@@ -139,7 +152,7 @@ impl<'m, T: Table> CurrentStage<'m, T> {
     ) -> &mut TargetStage<'m, T> {
         let stage = self.by_target[pending.target].get_or_insert_with(|| {
             self.used_targets.push(pending.target);
-            TargetStage::new(OrderRules::new(pending.topic, pending.mapping))
+            TargetStage::new(OrderRules::new(&self.order.1, pending.step.section, pending.mapping))
         });
         stage.open_pass(pass_index, pending, &mut self.first_pass_capacity);
         stage

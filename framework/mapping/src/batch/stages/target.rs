@@ -136,6 +136,11 @@ impl<'m, T: Table> TargetStage<'m, T> {
         let is_cleared = pass.mapping.replaces() && step.input.is_taken_by(pass.mapping);
         // Each event of a route is a removal for the other routes, which must not cost a stage.
         let is_later_target = overtaken == Overtaken::LaterTarget && step.kind != StepKind::Removal;
+        // The tables of a pattern are in the order of their names, which says nothing about parents.
+        let pattern =
+            |mapping: &Mapping<T>| mapping.section.table_pattern.as_ref().map(|pattern| pattern.index);
+        let is_later_target =
+            is_later_target && (pattern(mapping).is_none() || pattern(mapping) != pattern(pass.mapping));
         let may_be_child = || is_later_target || pass.mapping.table.behaviour().may_refer_to(&*mapping.table);
         Ok(removes_rows && self.has_rows && !is_cleared && may_be_child())
     }

@@ -289,7 +289,11 @@ impl TryFrom<RawSection> for TableMappingSection {
         let RawSection { columns, when, truncate, times, newer, sql, missing_row, .. } = written;
         let ignores_missing_row = missing_row == Some(MissingRowOption::Ignore);
         let section = Self {
+            index: 0,
             table: written.table,
+            table_pattern: None,
+            named_table: None,
+            obstacle: None,
             mode,
             key: written.key,
             key_from: written.key_from,

@@ -49,7 +49,7 @@ pub(super) fn advice<T: Table>(step: &RowStep<'_, '_, T>, searches: &[&Search<'_
         }
     }
 
-    let has_others = step.input.topic.mappings().nth(1).is_some();
+    let has_others = step.input.topic.configured_mappings().nth(1).is_some();
     let place = |sections: &[usize]| {
         if has_others { format!(" in {}", describe_mappings(step, sections)) } else { String::new() }
     };
@@ -79,7 +79,8 @@ fn other_takers<'s, T: Table>(step: &RowStep<'s, '_, T>) -> Vec<(usize, &'s Mapp
             && !other.stores_whole_row(false)
     };
 
-    let mappings = topic.sections.iter().enumerate().filter_map(|(nth, route)| Some((nth, route.mapping()?)));
+    let mappings =
+        topic.among(step.input.candidates).filter_map(|(nth, route)| Some((nth, route.mapping()?)));
     let others = mappings.filter(|(_, other)| !own.section.when.is_empty() && !step.input.is_taken_by(other));
     others.filter(|(_, other)| stops(other)).collect()
 }
@@ -87,12 +88,13 @@ fn other_takers<'s, T: Table>(step: &RowStep<'s, '_, T>) -> Vec<(usize, &'s Mapp
 /// Names mappings by their numbers and tables.
 fn describe_mappings<T: Table>(step: &RowStep<'_, '_, T>, sections: &[usize]) -> String {
     let topic = step.input.topic;
-    if sections.len() > names::SHOWN && sections.len() == topic.mappings().count() {
+    if sections.len() > names::SHOWN && sections.len() == topic.configured_mappings().count() {
         return "every table mapping of the topic".to_owned();
     }
 
-    let name =
-        |nth: &usize| Some(format!("{} ({})", nth + 1, topic.sections[*nth].mapping()?.table.display()));
+    let name = |nth: &usize| {
+        Some(format!("{} ({})", topic.number_of(*nth), topic.sections[*nth].mapping()?.table.display()))
+    };
     let noun = if sections.len() == 1 { "mapping" } else { "mappings" };
     format!("table {noun} {}", names::list(sections.iter().filter_map(name)))
 }

@@ -32,9 +32,14 @@ pub(super) async fn record_table_facts(
     let mut unchecked = BTreeMap::new();
     for (topic, _) in targets {
         let tables = sink.facts().target_tables(topic);
+        // The rows of a member were counted when it joined its pattern.
+        let members = BTreeSet::from_iter(sink.facts().members(topic));
         // Inserts matter only in a table that is shared on purpose, or whose rows can be deleted by offset.
         // `origin` shows the latter only for a topic's first table.
-        let declares_inserts = settings.into_rows || sink.origin(topic).is_some() || tables.len() > 1;
+        let declares_inserts = settings.into_rows
+            || sink.origin(topic).is_some()
+            || tables.len() > 1
+            || sink.facts().has_table_pattern(topic);
         for table in tables {
             let only_inserts = matches!(table.access, TableAccess::Inserts(_));
             if !only_inserts || declares_inserts {
@@ -42,7 +47,7 @@ pub(super) async fn record_table_facts(
             }
 
             let is_table = only_inserts || matches!(table.access, TableAccess::Changes(_));
-            if is_table && (accepts_rows || !table.must_start_empty) {
+            if is_table && !members.contains(&table.name) && (accepts_rows || !table.must_start_empty) {
                 unchecked.insert(table.name.clone(), (topic, table));
             }
         }

@@ -84,11 +84,11 @@ impl<S: Store> UntilEnd<S> {
         self.needs_operator.insert(place.clone(), tables::needs_operator(sql_state));
     }
 
-    /// Records that a partition has left its writer. A record that the database keeps rejecting needs an
-    /// operator, whereas a sink that asks for a retry expects its problem to end.
+    /// Records that a partition has left its writer. A record that the database keeps rejecting, or that
+    /// lacks its table, needs an operator, whereas a sink that asks for a retry expects its problem to end.
     pub(super) fn on_given_up(&mut self, place: &TopicPartition, reason: &GiveUpReason) {
         let needs_operator = match reason {
-            GiveUpReason::Waiting { bad, .. } => bad.sql_state.is_some(),
+            GiveUpReason::Waiting { bad, .. } => bad.sql_state.is_some() || bad.reason.waits(),
             GiveUpReason::MissingParentRow { .. } => false,
             _ => return,
         };

@@ -13,14 +13,15 @@ use crate::model::error::{BadRecord, Reason};
 
 impl WriterState {
     /// Handles records that the connector reported as bad. The table definitions are read once more before
-    /// the report is trusted.
+    /// the report is trusted, unless it is only about tables that the attempt has just looked up.
     pub(super) fn bad(
         &mut self,
         mut transaction: PendingTransaction,
         records: Vec<BadRecord>,
         effects: &mut Vec<WriterEffect>,
     ) {
-        if !transaction.has_reopened_sink {
+        let is_current = !records.is_empty() && records.iter().all(|bad| bad.reason.waits());
+        if !transaction.has_reopened_sink && !is_current {
             return self.reopen(transaction, WriterEffect::ReopenSink, effects);
         }
         self.retract_after_first(&mut transaction, &records);
@@ -135,6 +136,7 @@ impl WriterState {
             }
 
             match claimed.part.policy_for(&bad, self.policy) {
+                OnBadRecord::Stop if bad.reason.waits() => return self.wait_before(claimed, bad, effects),
                 _ if bad.reason.always_stops() => return self.stop_before(claimed, bad, effects),
                 // Only unreadable headers keep any other record from becoming a dead letter.
                 OnBadRecord::Stop

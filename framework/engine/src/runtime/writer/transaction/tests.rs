@@ -120,6 +120,7 @@ impl ScriptedStore {
             gate: Arc::clone(&self.gate),
             policy: self.policy,
             inbox: None,
+            accepts_rows: false,
             swaps: None,
             gaps: None,
             must_reopen_sink: false,

@@ -1,0 +1,242 @@
+//! Routes a record to the table that it names.
+//!
+//! Each open table of a [pattern](TablePattern) is an ordinary mapping, and so is each table that was found
+//! missing or unusable. The *stand-in* is the pattern's own mapping. It has no table, and takes the records whose
+//! tables have not been looked up. The *candidates* of a record are the configured mappings, with the named table
+//! in the place of each stand-in.
+//!
+//! Invariant: a record reaches at most one table of each pattern, even if it deletes.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use oncesink_engine::internal::manual::ROUTING_BY_A_FIELD;
+use oncesink_engine::{BadRecord, Reason, command_hints};
+
+use super::moved::Miss;
+use super::step::{RecordResult, RoutedValue};
+use super::topic::{TableRoute, TopicRoutes};
+use crate::config::FilterInput;
+use crate::config::table_pattern::{TableObstacle, TablePattern};
+use crate::config::template::TableName;
+use crate::decode::error::RecordError;
+use crate::dialect::SqlDialect;
+use crate::map::mapping::Mapping;
+use crate::table::column::Table;
+
+/// The limit in bytes for each part of a name, on a database that has none.
+const NAME_MAX: usize = 255;
+
+/// The schemas in which the bundled databases keep their own tables.
+const SYSTEM_SCHEMAS: [&str; 6] =
+    ["information_schema", "pg_catalog", "pg_toast", "mysql", "performance_schema", "sys"];
+
+/// The mappings of one pattern.
+#[derive(Debug)]
+pub(crate) struct PatternRoutes {
+    pub(crate) pattern: Arc<TablePattern>,
+    /// The index of the stand-in among the sections. The tables directly precede it, sorted by name.
+    pub(crate) stand_in: usize,
+    by_name: HashMap<TableName, usize>,
+}
+
+impl PatternRoutes {
+    pub(super) fn all<T>(sections: &[TableRoute<T>]) -> Vec<Self> {
+        let (mut all, mut by_name) = (Vec::new(), HashMap::new());
+        for (index, route) in sections.iter().enumerate() {
+            let Some(section) = route.mapping().map(|mapping| &mapping.section) else { continue };
+            match (&section.table_pattern, &section.named_table) {
+                (Some(_), Some(name)) => drop(by_name.insert(name.clone(), index)),
+                (Some(pattern), None) => {
+                    let by_name = std::mem::take(&mut by_name);
+                    all.push(Self { pattern: Arc::clone(pattern), stand_in: index, by_name });
+                }
+                (None, _) => {}
+            }
+        }
+        all
+    }
+
+    /// Returns the indices of the sections that stand for a table.
+    pub(crate) fn tables(&self) -> std::ops::Range<usize> {
+        self.stand_in - self.by_name.len()..self.stand_in
+    }
+
+    pub(crate) fn section_of(&self, name: &TableName) -> Option<usize> {
+        self.by_name.get(name).copied()
+    }
+}
+
+/// Returns what a table is if no record may name it, as in `is a system table`.
+pub(crate) fn forbidden_table(name: &TableName, dialect: &SqlDialect) -> Option<&'static str> {
+    let is_system_schema = |schema: &String| SYSTEM_SCHEMAS.contains(&schema.to_lowercase().as_str());
+    let has_system_prefix = dialect.names.system_prefix.is_some_and(|prefix| {
+        dialect.names.reserves_system_prefix && name.table.to_ascii_lowercase().starts_with(prefix)
+    });
+    if name.schema.as_ref().is_some_and(is_system_schema) || has_system_prefix {
+        return Some("is a system table");
+    }
+
+    let mut parts = name.schema.iter().chain([&name.table]);
+    parts.find_map(|part| {
+        (dialect.names.error)(part).or((part.len() > NAME_MAX).then_some("is longer than 255 bytes"))
+    })
+}
+
+impl<T: Table> TopicRoutes<T> {
+    /// Puts the table that a record names in the place of each stand-in. `name` is a buffer.
+    #[inline]
+    pub(super) fn choose_tables(
+        &self,
+        input: FilterInput<'_, '_>,
+        name: &mut TableName,
+        candidates: &mut [usize],
+    ) {
+        for routes in &self.patterns {
+            // An error matters only if the pattern takes the record, and the stand-in then reports it.
+            let is_named = matches!(routes.pattern.name(input, name), Ok(Ok(())));
+            let table = is_named.then(|| routes.section_of(name)).flatten();
+            candidates[routes.pattern.index] = table.unwrap_or(routes.stand_in);
+        }
+    }
+
+    /// Takes a record away from a stand-in if a mapping with a fixed name writes it to the table that it names.
+    /// Fails if a field of the name cannot be read.
+    #[inline]
+    pub(super) fn apply_overrides(
+        &self,
+        input: FilterInput<'_, '_>,
+        matched: &mut Vec<usize>,
+        misses: &mut Vec<Miss<'_>>,
+    ) -> Result<(), RecordError> {
+        for PatternRoutes { pattern, stand_in, .. } in &self.patterns {
+            if !matched.contains(stand_in) && misses.iter().all(|miss| miss.section != *stand_in) {
+                continue;
+            }
+
+            let mut name = TableName::default();
+            let is_named = pattern.name(input, &mut name)?.is_ok();
+            if is_named && !pattern.is_name_of_other_mapping(&name) {
+                continue;
+            }
+
+            // The pattern cannot have written a row to remove.
+            misses.retain(|miss| miss.section != *stand_in);
+
+            let has_table = |other: &Mapping<T>| {
+                let table = other.section.table(input.record.topic()).ok().filter(|_| !other.is_statement());
+                table.is_some_and(|table| pattern.is_same_table(&table, &name))
+            };
+            let mut takers = matched.iter().filter_map(|index| self.sections[*index].mapping());
+            if is_named && takers.any(has_table) {
+                matched.retain(|index| index != stand_in);
+            }
+        }
+        Ok(())
+    }
+}
+
+impl<T: Table> Mapping<T> {
+    /// Returns whether this mapping stands for all tables of a pattern that have not been looked up.
+    pub(crate) fn is_stand_in(&self) -> bool {
+        self.section.table_pattern.is_some() && self.section.named_table.is_none()
+    }
+
+    /// Returns the table that a record names for this mapping's pattern, or why it names none.
+    fn named_table(&self, input: FilterInput<'_, '_>) -> Option<Result<TableName, RecordError>> {
+        let pattern = self.section.table_pattern.as_ref()?;
+        let mut name = TableName::default();
+
+        let problem = match pattern.name(input, &mut name) {
+            Err(error) => return Some(Err(error)),
+            Ok(Err(why)) => why,
+            Ok(Ok(())) => match forbidden_table(&name, self.table_factory?.dialect) {
+                Some(what) => format!("the result {what}"),
+                None if pattern.is_name_of_other_mapping(&name) => {
+                    format!("{} belongs to another table mapping, which does not take it", name.display())
+                }
+                None => return Some(Ok(name)),
+            },
+        };
+        Some(Err(names_no_table(pattern, &problem)))
+    }
+
+    /// Returns why a record cannot be written to the table that it names, which is not open.
+    pub(crate) fn without_named_table(&self, input: FilterInput<'_, '_>) -> Option<Box<BadRecord>> {
+        let (pattern, table) = (self.section.table_pattern.as_ref()?, self.table.display());
+        let missing = |message: String| RecordError::new(Reason::MissingTable, message);
+        let unusable = |message: String| RecordError::new(Reason::UnusableTable, message);
+
+        let error = match &self.section.obstacle {
+            None if !self.is_stand_in() => missing(describe_missing_table(&table, Some(NEEDS_SCHEMA))),
+            None => match self.named_table(input)? {
+                Ok(name) => missing(format!("table {} is not one that the sink has written", name.display())),
+                Err(error) => error,
+            },
+            Some(TableObstacle::Missing(why)) => missing(describe_missing_table(&table, why.as_deref())),
+            Some(TableObstacle::Dropped) => unusable(describe_dropped_table(&table, input.record.topic())),
+            Some(TableObstacle::Unsuitable(why)) => {
+                unusable(format!("table {table} cannot be written: {why}"))
+            }
+            Some(TableObstacle::Forbidden(what)) => names_no_table(pattern, &format!("{table} {what}")),
+        };
+        Some(Box::new(self.reject(input.record, error, None)))
+    }
+}
+
+const NEEDS_SCHEMA: &str = "create = true needs a schema, which this record lacks";
+
+fn names_no_table(pattern: &TablePattern, problem: &str) -> RecordError {
+    RecordError::unknown_record(format!(
+        "it names no table for table = {:?}: {problem}. See {ROUTING_BY_A_FIELD}",
+        pattern.text().display()
+    ))
+}
+
+fn describe_missing_table(table: &str, why: Option<&str>) -> String {
+    let why = why.map(|why| format!(", and was not created: {why}")).unwrap_or_default();
+    let check = command_hints::command("check --ddl");
+    format!("table {table} does not exist{why}. Create it with the statement that {check} prints")
+}
+
+/// Explains a member that no longer exists.
+pub(crate) fn describe_dropped_table(table: &str, topic: &str) -> String {
+    let reset = command_hints::command(format!("reset {topic} --to stored --reason \"...\""));
+    format!(
+        "table {table} was in use and is gone, or is no longer visible to this user. Restore it, or the access \
+         to it. To treat it as a new table, which lacks the earlier rows, run: {reset}"
+    )
+}
+
+impl<'i, T: Table> RoutedValue<'i, '_, T> {
+    /// Returns the mappings of patterns that this value concerns, and that have no open table.
+    fn without_open_table(&self) -> impl Iterator<Item = &'i Mapping<T>> {
+        let (topic, missed) = (self.topic, self.misses.iter().map(|miss| miss.section));
+        let mappings =
+            self.matched.iter().copied().chain(missed).filter_map(|at| topic.sections[at].mapping());
+        mappings.filter(|mapping| mapping.absent.is_some() && mapping.section.table_pattern.is_some())
+    }
+
+    /// Returns the tables that this value names and that are not open, each with the index of its pattern.
+    pub(crate) fn unopened_tables(&self) -> impl Iterator<Item = (usize, TableName)> {
+        self.without_open_table().filter_map(|mapping| {
+            Some((mapping.section.table_pattern.as_ref()?.index, mapping.named_table(self.tested)?.ok()?))
+        })
+    }
+
+    /// Fails unless each table that this value names is open or known to be missing. The steps would not notice
+    /// that, because they leave out whatever cannot change an empty table.
+    #[inline]
+    pub(crate) fn require_tables(&self) -> RecordResult {
+        if self.topic.patterns.is_empty() {
+            return Ok(());
+        }
+
+        let is_unknown = |mapping: &&Mapping<T>| match &mapping.section.obstacle {
+            None => mapping.is_stand_in() && matches!(mapping.named_table(self.tested), Some(Ok(_))),
+            Some(obstacle) => !matches!(obstacle, TableObstacle::Missing(_)),
+        };
+        let unknown = self.without_open_table().find(is_unknown);
+        unknown.and_then(|mapping| mapping.without_named_table(self.tested)).map_or(Ok(()), Err)
+    }
+}
