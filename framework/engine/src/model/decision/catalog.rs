@@ -75,7 +75,13 @@ decisions! {
     UnreadField {
         name: "unread_field",
         scope: Record,
-        situation: "Nothing reads a field beside `rows`, or in an object of which other fields are read.",
+        situation: "Nothing reads a field beside `rows`, or in an object of which other fields are read. A \
+            condition reads only the field that it tests, and nothing below it. Nulls, empty arrays, skipped \
+            records, deletes and the metadata of change events are exempt. So are the attributes of a \
+            CloudEvent that has `specversion`, and the rest of an array from which a path selects an \
+            element, unless you set `unknown_fields = \"error\"` explicitly. Any explicit `unknown_fields` \
+            applies to unread fields too. However, its column can miss the rest of an object that a \
+            condition or another mapping reads, and the decision is then still needed.",
         options: ["columns", "exclude"],
         answers: [
             "Map the field in `columns`."
@@ -109,7 +115,8 @@ decisions! {
         name: "null_object",
         scope: Record,
         situation: "The field path of a NOT NULL column leads through a null, in a mapping that updates \
-            rows.",
+            rows. Such a path counts as missing in inserts, keys, versions, totals, an expression that lacks \
+            another parameter, and outside the row of a Debezium event.",
         options: ["optional"],
         answers: [
             "Set the column's `optional = false`."
@@ -121,8 +128,9 @@ decisions! {
     UnsetMessage {
         name: "unset_message",
         scope: Record,
-        situation: "A field path leads through a Protobuf message that is not set, in a mapping that \
-            updates rows. That can mean a removal, or no change.",
+        situation: "A field path leads through a Protobuf message that is not set, such as a member of a \
+            `oneof`, in a mapping that updates rows or in Redis's `hset`. That can mean a removal, or no \
+            change.",
         options: ["optional"],
         answers: [
             "Set the column's `optional = true`."
@@ -136,8 +144,9 @@ decisions! {
     FlattenedName {
         name: "flattened_name",
         scope: Record,
-        situation: "`flatten` gives a nested field the name of a column that another field is meant to \
-            fill.",
+        situation: "`flatten` gives a nested field the name of a column that another field is meant to fill, \
+            as with `guest.name` and `columns.guest_name = \"value.guest_name\"`. Or it gives two fields \
+            with different values the name of a key column, in a mapping that collects unknown fields.",
         options: ["columns"],
         answers: [
             "Write the nested field's path in the column's entry."
@@ -151,7 +160,8 @@ decisions! {
     ChangedNumber {
         name: "changed_number",
         scope: Record,
-        situation: "A 64-bit float column would change a whole number.",
+        situation: "A 64-bit float column would change a whole number, such as 9007199254740993. A number is \
+            accepted if its digits are those with which the float is printed.",
         options: ["round"],
         answers: [
             "Use an integer or decimal column."
@@ -196,14 +206,20 @@ decisions! {
     GuessedType {
         name: "guessed_type",
         scope: Record,
-        situation: "`init` has guessed the type of a column, and that type would change a value, such as a \
-            code with a leading zero.",
+        situation: "`init` has guessed the type of a column, and that type would change a value. In \
+            `guessed_numbers`, that is a string or CSV value such as `00123`, `+49` or `12E3`, but not \
+            `1e-05` or `1.5E3`. It is also a number whose digits a double would change. In \
+            `guessed_local_times`, it is a time with an offset, including `Z`. Values with a schema are \
+            exempt, and so are columns with `as` or `round`.",
         options: ["as", "round", "zone"],
         answers: [
-            "Give the column a text type."
+            "Give the column a text type. SQLite cannot do that in place, so replace the column or recreate \
+                the table there."
                 => "The value is stored as it is.",
-            "Confirm the type with the option that the message names."
-                => "The value is converted.",
+            "Confirm the type, with the column's `as = \"number\"` for a code, `round = true` for a double, \
+                or `zone` for a time."
+                => "The value is converted. `zone` also shifts later values of timestamp columns that hold \
+                    UTC.",
         ],
         manual: GUESSED_TYPES,
     }
@@ -262,9 +278,11 @@ decisions! {
         name: "csv_header",
         scope: Record,
         situation: "At least half of the values in a CSV line are names in `fields`, so it may be a header \
-            that differs from that list. If the line is a record of its own, the code is `changed_header` \
-            instead, which stops the partition under every policy. The same holds for the exact names in \
-            another order, if no line follows them in their record.",
+            that differs from that list. An example is `town,name` for `fields = [\"name\", \"city\"]`. A \
+            single name counts only at offset 0, or in the first of a record's several lines. If the line is \
+            a record of its own, the code is `changed_header` instead, which stops the partition under every \
+            policy. The same holds for the exact names in another order, if no line follows them in their \
+            record.",
         options: ["fields", "header"],
         answers: [
             "Put its names into `fields`, and set `header = \"skip\"`."
@@ -299,13 +317,14 @@ decisions! {
         name: "collected_fields",
         scope: Mapping,
         situation: "A mapping that updates rows has `unknown_fields = \"column:NAME\"`, and does not say \
-            what becomes of the fields that earlier records have stored there.",
+            what becomes of the fields that earlier records have stored there. Mappings for Debezium events \
+            are exempt.",
         options: ["unknown_fields", "optional"],
         answers: [
             "Set `unknown_fields = \"merge:NAME\"`."
                 => "They stay, unless a record has a field of the same name.",
-            "Set the column's `optional = true`."
-                => "Every record replaces them.",
+            "If each record is complete, set the column's `optional = true`."
+                => "Every record replaces them, and one without unknown fields writes NULL.",
             "Set `optional = false`."
                 => "Only a record with an unknown field replaces them.",
         ],
@@ -390,13 +409,16 @@ decisions! {
     NarrowedKey {
         name: "narrowed_key",
         scope: Record,
-        situation: "A key or version column would store a time or a number less exactly than the record has \
-            it. Different keys could share a row, or an older record could win.",
+        situation: "A key, a version or a unique column under `insert-ignore` would store a time or a number \
+            less exactly than the record has it. Different keys could share a row, or an older record could \
+            win. The column would drop nonzero digits of a second, store the later instant of a repeated \
+            hour as a local time, or round an integer to a float. Digits after the sixth count only if two \
+            keys of a batch differ just there. Deletes count too, but totals and `convert_like` are exempt.",
         options: ["round"],
         answers: [
             "Give the column the type that the message names."
                 => "The value is stored exactly. Keys that were narrowed before may no longer match.",
-            "Set the column's `round = true`."
+            "Set the column's `round = true`. The mapping's `round` does not count for times."
                 => "The value is narrowed.",
         ],
         manual: KEY_COLUMNS,
@@ -405,12 +427,18 @@ decisions! {
     ChangedPrimaryKey {
         name: "changed_primary_key",
         scope: MappingOrRecord,
-        situation: "A mapping has no `key`, and the primary key of its table has changed.",
+        situation: "A mapping has no `key`, and the primary key of its table differs from the key that the \
+            sink has recorded. That happens if you replace or rename the primary key, or remove the option, \
+            even while the sink is stopped. The same record could then change another row. If the old key \
+            still has a unique index, a running sink blocks the topic's partitions, and a starting sink \
+            waits. `check`, `verify` and `dead-letters replay` report the change. Otherwise, the sink uses \
+            the new key for each record that names its fields, as the Kafka key `{\"id\": 2}` does. Any \
+            other record needs the decision, such as a tombstone with the plain key `2`.",
         options: ["key"],
         answers: [
-            "Set `key` to the old columns."
+            "Set `key` to the old columns, or restore the old primary key."
                 => "Records find their rows as before.",
-            "Set `key` to the new columns."
+            "Set `key` to the new columns. Once the sink has started with it, you can remove the option."
                 => "Records find their rows by the new primary key.",
         ],
         manual: CHANGING_THE_PRIMARY_KEY,
@@ -419,8 +447,8 @@ decisions! {
     TakenId {
         name: "taken_id",
         scope: Record,
-        situation: "With `insert-ignore`, the database generates an ID that another row has. The record may \
-            therefore be new.",
+        situation: "With `insert-ignore` and without `key`, the database generates an ID that another row \
+            has. The record may therefore be new.",
         options: [],
         answers: [
             "Move the sequence past the highest ID, or widen the column if its numbers have run out."
@@ -509,8 +537,8 @@ decisions! {
     PlaceholderExpiry {
         name: "placeholder_expiry",
         scope: Record,
-        situation: "In Redis, `expire_at` receives a time on or before 1970-01-01, which may stand for no \
-            expiry.",
+        situation: "In Redis, `expire_at` receives a time after the year 1 and on or before 1970-01-01, such \
+            as 0 or -1, which may stand for no expiry.",
         options: ["when", "command"],
         answers: [
             "Use `when` to give such records an operation without `expire_at`."
@@ -550,7 +578,8 @@ decisions! {
             "Set `truncate = \"skip\"`."
                 => "The rows stay.",
             "Set `truncate = \"apply\"`."
-                => "All rows of the table are deleted. Redis does not support this.",
+                => "All rows of the table are deleted, with `DELETE FROM` at the event's place in the batch. \
+                    Redis does not support this.",
         ],
         manual: TRUNCATE_EVENTS,
     }
@@ -558,8 +587,8 @@ decisions! {
     MissedTruncate {
         name: "missed_truncate",
         scope: Record,
-        situation: "The source's table was truncated, but the event has no key or row for `when` to test. \
-            If no mapping takes it, its code is `unknown_record`.",
+        situation: "The source's table was truncated, but the event has no key or row for `when` to test, \
+            and misses a mapping only for that reason. If no mapping takes it, its code is `unknown_record`.",
         options: ["truncate"],
         answers: [
             "Set `truncate = \"skip\"`."
@@ -577,8 +606,8 @@ decisions! {
             removes nothing. A connector that cannot look rows up treats the row as existing.",
         options: ["moved_rows"],
         answers: [
-            "Set `moved_rows = \"remove\"`. It needs one source row for each record key, and `REPLICA IDENTITY \
-                FULL` to test large values."
+            "Set `moved_rows = \"remove\"`. It needs one source row for each record key, and `REPLICA \
+                IDENTITY FULL` to test large values. A condition on `after` always needs this answer."
                 => "Each such event deletes its row. A soft delete marks the row, and never inserts one.",
             "Set `moved_rows = \"keep\"`."
                 => "The row stays as it is, even if the event is a delete with blanks in the tested fields.",
@@ -623,7 +652,9 @@ decisions! {
         name: "hidden_delete",
         scope: Record,
         situation: "A delete event lacks the value that `when` tests, and cannot be applied by its key \
-            alone.",
+            alone, as when another topic writes the table. A delete can have defaults or blanks in place of \
+            the old values. Without `moved_rows`, a flattened delete is otherwise applied if only a null, 0 \
+            or an empty string keeps it out of the filter.",
         options: ["when", "delete_events"],
         answers: [
             "Set `REPLICA IDENTITY FULL` on the source table."
@@ -640,13 +671,18 @@ decisions! {
         name: "lone_tombstone",
         scope: Record,
         situation: "Compaction may have removed the delete event before a tombstone, which cannot take its \
-            place.",
+            place. A tombstone is *lone* if the offset before it is missing in a compacted topic, and the \
+            previous record is not known to be its delete event. It needs the decision if its key lacks a \
+            key column. It also does if its row exists, and a condition reads the value, another topic \
+            writes the table, or a column stores `__deleted`. Redis treats the row as existing. A run that \
+            began at the start of the partition skips such tombstones. Any other stops one offset before the \
+            tombstone, which you can also `skip`.",
         options: ["delete_events"],
         answers: [
             "Delete the row yourself, if the source no longer has it."
                 => "The tombstone then finds no row, and is skipped.",
             "Set `delete_events = \"apply-only\"`."
-                => "The rows of all such tombstones stay.",
+                => "All tombstones are ignored, and their rows stay.",
         ],
         manual: COMPACTED_TOPICS,
     }
@@ -654,13 +690,14 @@ decisions! {
     HiddenSnapshot {
         name: "hidden_snapshot",
         scope: Record,
-        situation: "`newer` names a log position, but a flattened event does not say whether it is part of \
-            a snapshot.",
+        situation: "`newer` reads `__lsn` or `__scn`, but a flattened event lacks `__op`, and so does not \
+            say whether it is part of a snapshot. With the positions of other databases, `check` and `run` \
+            only warn.",
         options: ["newer", "mode"],
         answers: [
             "Add `op` to `add.fields` at the source."
                 => "Later events are compared by their positions, unless they are part of a snapshot.",
-            "Replace `newer` with `mode = \"upsert\"`."
+            "Replace `newer` with `mode = \"upsert\"`, until the sink has read the events without it."
                 => "Events are applied in the order of their partition, even older ones.",
         ],
         manual: SNAPSHOTS_AND_VERSIONS,
@@ -737,13 +774,16 @@ decisions! {
     ObjectInCopy {
         name: "object_in_copy",
         scope: Mapping,
-        situation: "A copy has a trigger or a foreign key that would make it differ from its source.",
+        situation: "A copy has a trigger or a foreign key that would make it differ from its source. A \
+            foreign key counts if its `ON DELETE` action refers to a table which the sink copies with its \
+            deletes. A row trigger counts if it runs `BEFORE` or its own code writes a copied table, unless \
+            it has `ENABLE ALWAYS` or `ENABLE REPLICA`.",
         options: ["replica", "accept_in_copy"],
         answers: [
             "Set the target's `replica = true`."
                 => "The sink fires no ordinary trigger and no foreign key, even if one of them masks data.",
-            "List the object in `accept_in_copy`."
-                => "It stays in effect.",
+            "List the object in the table mapping, as in `accept_in_copy = [\"orders.mask_card\"]`."
+                => "It stays in effect. The sink refuses a listed trigger that replica mode turns off.",
             "Drop the object."
                 => "The rows are written as the events have them.",
         ],
@@ -754,7 +794,7 @@ decisions! {
         name: "search_trigger",
         scope: Record,
         situation: "An event has a value for a column of a copy that `tsvector_update_trigger` or \
-            `tsvector_update_trigger_column` computes.",
+            `tsvector_update_trigger_column` computes. Otherwise, a copy may keep such a trigger.",
         options: ["accept_in_copy"],
         answers: [
             "List the trigger in `accept_in_copy`."
@@ -768,7 +808,9 @@ decisions! {
     InheritedTable {
         name: "inherited_table",
         scope: Mapping,
-        situation: "A sink copies both a table and one that inherits from it, so rows can be copied twice.",
+        situation: "A sink copies both a table and its partition, or a table that inherits from it, so rows \
+            can be copied twice. There is no decision if both topics have stored offsets. Leave a partition \
+            out at the source, with `table.exclude.list`.",
         options: ["accept_in_copy", "topics"],
         answers: [
             "Snapshot the parent with `ONLY`, and list the heir in `accept_in_copy`."
@@ -787,7 +829,8 @@ decisions! {
             keys may be written out of order.",
         options: ["partitioned_by_table"],
         answers: [
-            "Have the producer partition the events by table, and set `partitioned_by_table = true`."
+            "Have the producer partition the events by table, and set `partitioned_by_table = true`. A \
+                further mapping with `rows = \"value.old\"` and `delete_when` counts as that option."
                 => "The old row is deleted, and the new one is written.",
         ],
         manual: CHANGED_KEYS,
@@ -841,13 +884,14 @@ decisions! {
     IncompleteRow {
         name: "incomplete_row",
         scope: Record,
-        situation: "An event changes a key but lacks a column, whose value would be lost with the old row.",
+        situation: "An event changes a key but lacks a column that is filled by name, whose value would be \
+            lost with the old row.",
         options: ["exclude", "optional"],
         answers: [
             "Set `binlog_row_image = FULL` at the source, and correct this row yourself."
                 => "Later events have all columns.",
-            "List the column in `exclude`."
-                => "No event writes the column.",
+            "If only the copy has the column, list it in `exclude`."
+                => "No event writes the column. Its value is lost with the old row.",
             "Set the column's `optional = true`."
                 => "The new row has NULL there.",
         ],
