@@ -47,6 +47,8 @@ cases! {
         counts_of_kafka_streams on Postgres,
         wrapped_row on Postgres,
         csv_marker_after_a_space on Postgres,
+        backfill_from_a_second_topic on Postgres,
+        totals_corrected_from_a_ledger on Postgres,
     ]
     slow: [
         missing_internal_tables on Postgres,
@@ -145,5 +147,6 @@ cases! {
         date_as_quoted_digits on Postgres,
         time_before_the_range_of_a_timestamp on Mysql,
         new_label_of_an_enum_column on Mysql,
+        filtered_copy on Postgres,
     ]
 }
