@@ -25,7 +25,11 @@ Apply one answer, and restart the sink. The names are stable. In JSON, the log a
 
 A record that needs a decision is a [bad record](../operations/bad-records.md), with one of the
 usual [reason codes](reason-codes.md). `on_bad_record = "skip"` drops it only if that code is not
-`ambiguous`, `unread_field` or `lone_tombstone`."#;
+`ambiguous`, `unread_field` or `lone_tombstone`.
+
+After an [upgrade](../operations/upgrading.md), a sink can need a decision that it did not ask for
+before. To go on writing the same rows, choose the answer whose effect names the *earlier builds*.
+Some decisions have no such answer."#;
 
 fn page() -> String {
     let sections = Decision::ALL.iter().copied().map(section);

@@ -65,9 +65,11 @@ decisions! {
         options: ["unwrap_value", "unwrap_key"],
         answers: [
             "Set `unwrap_value` or `unwrap_key` to `false`."
-                => "The columns read the envelope itself.",
+                => "The columns read the envelope itself. Earlier builds did this if the table has \
+                    envelopes.",
             "Set it to `true`."
-                => "The columns read the payload. Envelopes that the table already has stay as they are.",
+                => "The columns read the payload. Envelopes that the table already has stay as they are. \
+                    Earlier builds did this if it has none.",
         ],
         manual: STORING_ENVELOPES,
     }
@@ -88,10 +90,12 @@ decisions! {
                 => "Its column gets the value.",
             "List `\"value.*\"` or the object around the field in `exclude`. The message offers neither \
                 if it would empty a flattened column, or hide the fields of other rows."
-                => "The rows are written without it, and without future fields in that place. An entry \
-                    that covers the path in `rows` also accepts records that lack the rows.",
+                => "The rows are written without it, and without future fields in that place. An entry that \
+                    covers the path in `rows` also accepts records that lack the rows. Earlier builds did \
+                    this.",
             "List only the field in `exclude`."
-                => "The rows are written without it. Each further field needs another decision.",
+                => "The rows are written without it. Each further field needs another decision. Earlier \
+                    builds did this.",
         ],
         manual: PARTLY_READ_OBJECTS,
     }
@@ -106,7 +110,7 @@ decisions! {
             "Set the column's `coalesce = true`."
                 => "The column gets the later value.",
             "Set `coalesce = false`."
-                => "The column gets NULL.",
+                => "The column gets NULL. Earlier builds did this.",
         ],
         manual: ALTERNATIVE_PATHS,
     }
@@ -120,7 +124,7 @@ decisions! {
         options: ["optional"],
         answers: [
             "Set the column's `optional = false`."
-                => "The column keeps its stored value.",
+                => "The column keeps its stored value. Earlier builds did this.",
         ],
         manual: NULL_OBJECTS,
     }
@@ -134,7 +138,7 @@ decisions! {
         options: ["optional"],
         answers: [
             "Set the column's `optional = true`."
-                => "The column gets NULL.",
+                => "The column gets NULL. Earlier builds did this.",
             "Set `optional = false`."
                 => "The column keeps its stored value.",
         ],
@@ -149,8 +153,10 @@ decisions! {
             with different values the name of a key column, in a mapping that collects unknown fields.",
         options: ["columns"],
         answers: [
-            "Write the nested field's path in the column's entry."
-                => "The column gets the nested field.",
+            "Write the nested field's path in the column's entry. For a key column, write the path of either \
+                field."
+                => "The column gets that field. Earlier builds filled a key column from the top-level field, \
+                    or else from the first nested one.",
             "Map the nested field to another column."
                 => "Each field has its own column.",
         ],
@@ -167,7 +173,7 @@ decisions! {
             "Use an integer or decimal column."
                 => "The number is stored exactly.",
             "Set the column's `round = true`."
-                => "The column gets the nearest float.",
+                => "The column gets the nearest float. Earlier builds did this.",
         ],
         manual: ROUNDING_NUMBERS,
     }
@@ -182,7 +188,7 @@ decisions! {
             "Give the column a type for 20 digits."
                 => "The number is stored exactly. Rows that were written with a negative number keep it.",
             "Set the column's `as = \"number\"`."
-                => "The column gets the negative number that Debezium sends.",
+                => "The column gets the negative number that Debezium sends. Earlier builds did this.",
         ],
         manual: OTHER_VALUES,
     }
@@ -198,7 +204,7 @@ decisions! {
             "Set the column's `as` to the larger unit, or to `\"time\"` if the schema declares it."
                 => "The column gets the later time.",
             "If no schema declares a unit, set `as` to the smaller one."
-                => "The column gets the time in 1970.",
+                => "The column gets the time in 1970. Earlier builds did this.",
         ],
         manual: EVENTS_WITHOUT_A_SCHEMA,
     }
@@ -227,8 +233,9 @@ decisions! {
     BinaryUuid {
         name: "binary_uuid",
         scope: Record,
-        situation: "A binary column without `as` receives a UUID with hyphens. A header or a whole key counts \
-            only if its text is too long for the column.",
+        situation: "A binary column without `as` receives a UUID with hyphens. A header or a whole key \
+            counts only if its text is too long for the column. Earlier builds read it as Base64 in Debezium \
+            events without a schema, and `as = \"base64\"` keeps those 27 bytes.",
         options: ["as", "sql"],
         answers: [
             "Set the column's `as = \"hex\"`."
@@ -252,7 +259,7 @@ decisions! {
         options: ["as"],
         answers: [
             "Remove `as`."
-                => "The column gets the bytes as they are.",
+                => "The column gets the bytes as they are. Earlier builds did this.",
             "Set `as = \"decoded-hex\"` or `\"decoded-base64\"`."
                 => "The column gets the decoded bytes, which match no undecoded key. Other bytes are invalid.",
         ],
@@ -269,7 +276,7 @@ decisions! {
             "Set the target's `session_time_zone` to that zone."
                 => "The rows get local times.",
             "Set it to `\"UTC\"`."
-                => "The rows get times in UTC.",
+                => "The rows get times in UTC. Earlier builds did this.",
         ],
         manual: ANOTHER_TIME_ZONE,
     }
@@ -288,9 +295,10 @@ decisions! {
             "Put its names into `fields`, and set `header = \"skip\"`."
                 => "The header is dropped, and the later lines are read in its order.",
             "Drop it with a mapping that has `mode = \"skip\"`."
-                => "The later lines are read in the order of `fields`, which must be that of the header.",
+                => "The later lines are read in the order of `fields`, which must be that of the header. \
+                    Earlier builds did this if they skipped the header or saved it as a dead letter.",
             "Set `header = \"none\"`."
-                => "The line becomes a row.",
+                => "The line becomes a row. Earlier builds did this if the table has such rows.",
         ],
         manual: HEADER_LINES,
     }
@@ -307,7 +315,7 @@ decisions! {
             "Set the parameter's `as = \"number\"`."
                 => "The statement gets a number.",
             "Set `as = \"text\"`."
-                => "The statement gets a text.",
+                => "The statement gets a text. Earlier builds did this.",
         ],
         manual: CUSTOM_SQL,
     }
@@ -326,7 +334,7 @@ decisions! {
             "If each record is complete, set the column's `optional = true`."
                 => "Every record replaces them, and one without unknown fields writes NULL.",
             "Set `optional = false`."
-                => "Only a record with an unknown field replaces them.",
+                => "Only a record with an unknown field replaces them. Earlier builds did this.",
         ],
         manual: COLLECTING_FIELDS,
     }
@@ -338,7 +346,7 @@ decisions! {
         options: ["keep", "exclude"],
         answers: [
             "List the entry in the other column's `keep`."
-                => "That column stores the field.",
+                => "That column stores the field. Earlier builds did this.",
             "Write the entry as `row.NAME`."
                 => "No column stores the field.",
         ],
@@ -348,15 +356,17 @@ decisions! {
     MissedExclusion {
         name: "missed_exclusion",
         scope: Mapping,
-        situation: "An entry of `exclude` does not begin with `row.` or `value.`, and matches no field of the \
-            records that `check` or a start samples. A stored field has its name, but in another case or at a \
-            deeper level. A sink that is already running only warns.",
+        situation: "An entry of `exclude` does not begin with `row.` or `value.`, and matches no field of \
+            the records that `check` or a start samples. A stored field has its name, but in another case or \
+            at a deeper level. A sink that is already running only warns. `check` and `run` warn about any \
+            other entry that only resembles a sampled field.",
         options: ["exclude"],
         answers: [
             "Add the path of that field."
                 => "The field is not stored. Rows that have it already keep it.",
             "Write the entry as `row.NAME`."
-                => "The field is stored, because the entry means only a top-level field.",
+                => "The field is stored, because the entry means only a top-level field. Earlier builds did \
+                    this.",
         ],
         manual: EXCLUDING_FIELDS,
     }
@@ -373,7 +383,7 @@ decisions! {
             "Write it as `value.NAME`."
                 => "Only the value around the rows lacks it.",
             "List both."
-                => "Neither field is stored.",
+                => "Neither field is stored. Earlier builds did this.",
         ],
         manual: EXCLUDING_FIELDS,
     }
@@ -388,7 +398,7 @@ decisions! {
             "Store the value as JSON."
                 => "The column lacks the excluded fields.",
             "List the entries in the column's `keep`."
-                => "The column stores the excluded fields too.",
+                => "The column stores the excluded fields too. Earlier builds did this.",
         ],
         manual: EXCLUDING_FIELDS,
     }
@@ -400,7 +410,7 @@ decisions! {
         options: ["keep"],
         answers: [
             "List the entry in the column's `keep`."
-                => "The column stores the excluded fields too, for every record.",
+                => "The column stores the excluded fields too, for every record. Earlier builds did this.",
         ],
         manual: EXCLUDING_FIELDS,
     }
@@ -419,7 +429,7 @@ decisions! {
             "Give the column the type that the message names."
                 => "The value is stored exactly. Keys that were narrowed before may no longer match.",
             "Set the column's `round = true`. The mapping's `round` does not count for times."
-                => "The value is narrowed.",
+                => "The value is narrowed. Earlier builds did this.",
         ],
         manual: KEY_COLUMNS,
     }
@@ -497,7 +507,7 @@ decisions! {
             "Set `delete = \"tombstone\"`."
                 => "The row with the record's key is deleted.",
             "Set `delete = \"none\"`."
-                => "The row stays.",
+                => "The row stays. Earlier builds did this.",
         ],
         manual: CONDITIONS,
     }
@@ -510,7 +520,7 @@ decisions! {
         options: ["null_rows"],
         answers: [
             "Set `null_rows = \"keep\"`."
-                => "The stored rows stay.",
+                => "The stored rows stay. Earlier builds did this.",
             "Set `null_rows = \"delete\"`."
                 => "The stored rows are deleted.",
         ],
@@ -529,7 +539,7 @@ decisions! {
             "Test the value instead."
                 => "A record with the placeholder is written.",
             "Write `matches = ''`."
-                => "Every string, number and boolean deletes or skips.",
+                => "Every string, number and boolean deletes or skips. Earlier builds did this.",
         ],
         manual: PLACEHOLDERS,
     }
@@ -544,7 +554,7 @@ decisions! {
             "Use `when` to give such records an operation without `expire_at`."
                 => "The key is written, and does not expire.",
             "Give them the command `del`."
-                => "The key is deleted.",
+                => "The key is deleted. Earlier builds did this.",
         ],
         manual: EXPIRY,
     }
@@ -562,8 +572,9 @@ decisions! {
                     the record's timestamp, not the time in the field.",
             "If `delete_when` is in use or cannot test the field, name another column in `delete`."
                 => "The field fills its column like any other.",
-            "List the field in `exclude`."
-                => "The row is written as one that is not deleted.",
+            "List the field in `exclude`. If a column stores the whole value, also list it in that column's \
+                `keep`."
+                => "The row is written as one that is not deleted. Earlier builds did this.",
         ],
         manual: SOFT_DELETES,
     }
@@ -576,7 +587,7 @@ decisions! {
         options: ["truncate"],
         answers: [
             "Set `truncate = \"skip\"`."
-                => "The rows stay.",
+                => "The rows stay. In Redis, delete the keys yourself, because oncesink does not know them.",
             "Set `truncate = \"apply\"`."
                 => "All rows of the table are deleted, with `DELETE FROM` at the event's place in the batch. \
                     Redis does not support this.",
@@ -592,7 +603,7 @@ decisions! {
         options: ["truncate"],
         answers: [
             "Set `truncate = \"skip\"`."
-                => "The rows stay until you delete them.",
+                => "The rows stay until you delete them. Earlier builds did this.",
         ],
         manual: FILTERING_CHANGE_EVENTS,
     }
@@ -608,9 +619,11 @@ decisions! {
         answers: [
             "Set `moved_rows = \"remove\"`. It needs one source row for each record key, and `REPLICA \
                 IDENTITY FULL` to test large values. A condition on `after` always needs this answer."
-                => "Each such event deletes its row. A soft delete marks the row, and never inserts one.",
+                => "Each such event deletes its row, as with a row filter of Postgres's logical replication. \
+                    A soft delete marks the row, and never inserts one.",
             "Set `moved_rows = \"keep\"`."
-                => "The row stays as it is, even if the event is a delete with blanks in the tested fields.",
+                => "The row stays as it is, even if the event is a delete with blanks in the tested fields. \
+                    Earlier builds did this, but `20c46a92` applied such a delete if it was flattened.",
         ],
         manual: FILTERING_CHANGE_EVENTS,
     }
@@ -625,7 +638,8 @@ decisions! {
             "Set `REPLICA IDENTITY FULL` on the source table, update the row there, and skip the event."
                 => "The next event has the value, and is tested.",
             "Set `moved_rows = \"keep\"`."
-                => "The conditions test the placeholder, so the update can be lost. No row is removed.",
+                => "The conditions test the placeholder, so the update can be lost. No row is removed. \
+                    Earlier builds did this.",
         ],
         manual: FILTERING_CHANGE_EVENTS,
     }
@@ -643,7 +657,8 @@ decisions! {
                 => "Each event first deletes the other rows of its record key, even with soft deletes. A delete \
                 applies to all its rows.",
             "If the key holds versions or tenants, set `moved_rows = \"keep\"`."
-                => "Each event changes the row with its key, whatever record key that row has. Other rows stay.",
+                => "Each event changes the row with its key, whatever record key that row has. Other rows \
+                    stay. Earlier builds did this.",
         ],
         manual: LONGER_KEYS,
     }
@@ -651,10 +666,10 @@ decisions! {
     HiddenDelete {
         name: "hidden_delete",
         scope: Record,
-        situation: "A delete event lacks the value that `when` tests, and cannot be applied by its key \
-            alone, as when another topic writes the table. A delete can have defaults or blanks in place of \
-            the old values. Without `moved_rows`, a flattened delete is otherwise applied if only a null, 0 \
-            or an empty string keeps it out of the filter.",
+        situation: "A delete event can have defaults or blanks in place of the old values. Without \
+            `moved_rows`, a flattened delete is applied if only a null, 0 or an empty string keeps it out of \
+            the filter. The decision is needed if an event lacks the value that `when` tests, and cannot be \
+            applied by its key alone, as when another topic writes the table.",
         options: ["when", "delete_events"],
         answers: [
             "Set `REPLICA IDENTITY FULL` on the source table."
@@ -662,7 +677,8 @@ decisions! {
             "Filter on the key."
                 => "The event deletes its row.",
             "Set `delete_events = \"skip\"`."
-                => "The rows of all delete events stay.",
+                => "The rows of all delete events stay. Earlier builds kept the rows of these events too, \
+                    but applied other deletes.",
         ],
         manual: FILTERING_CHANGE_EVENTS,
     }
@@ -672,17 +688,19 @@ decisions! {
         scope: Record,
         situation: "Compaction may have removed the delete event before a tombstone, which cannot take its \
             place. A tombstone is *lone* if the offset before it is missing in a compacted topic, and the \
-            previous record is not known to be its delete event. It needs the decision if its key lacks a \
-            key column. It also does if its row exists, and a condition reads the value, another topic \
-            writes the table, or a column stores `__deleted`. Redis treats the row as existing. A run that \
-            began at the start of the partition skips such tombstones. Any other stops one offset before the \
+            previous record is not known to be its delete event. An aborted transaction between a start and \
+            the first tombstone looks the same. The tombstone needs the decision if its key lacks a key \
+            column. It also does if its row exists, and a condition reads the value, another topic writes \
+            the table, or a column stores `__deleted`. Redis treats the row as existing. A run that began at \
+            the start of the partition skips such tombstones. Any other stops one offset before the \
             tombstone, which you can also `skip`.",
         options: ["delete_events"],
         answers: [
             "Delete the row yourself, if the source no longer has it."
                 => "The tombstone then finds no row, and is skipped.",
             "Set `delete_events = \"apply-only\"`."
-                => "All tombstones are ignored, and their rows stay.",
+                => "All tombstones are ignored, and their rows stay. Earlier builds did this in a mapping \
+                    that takes its condition, key or version from the value.",
         ],
         manual: COMPACTED_TOPICS,
     }
@@ -716,7 +734,8 @@ decisions! {
             "Set `REPLICA IDENTITY FULL` on the source table, update the row there, and `skip` the record."
                 => "Later events have the value, and write the whole row.",
             "List the field in `exclude`, or test for the placeholder in `sql`."
-                => "The field is never stored, or the statement gets the placeholder.",
+                => "The field is never stored, or the statement gets the placeholder. Earlier builds passed \
+                    the placeholder to the statement, or stored it.",
         ],
         manual: UNCHANGED_TOAST_VALUES,
     }
@@ -732,7 +751,8 @@ decisions! {
             "Rename the column, once no partition has events with the old name left."
                 => "The existing rows keep their values.",
             "Add the column."
-                => "The existing rows get its default, and the old column stays.",
+                => "The existing rows get its default, and the old column stays. Earlier builds added it \
+                    without a default.",
         ],
         manual: CHANGING_THE_SCHEMA,
     }
@@ -749,7 +769,8 @@ decisions! {
             "Confirm the value in the source, and run the printed `ALTER TABLE`."
                 => "The existing rows get that value.",
             "Run the statement without `DEFAULT`."
-                => "The existing rows get NULL. If their values in the source differ, copy the table again.",
+                => "The existing rows get NULL. Earlier builds did this. If their values in the source \
+                    differ, copy the table again.",
         ],
         manual: CHANGING_THE_SCHEMA,
     }
@@ -766,7 +787,8 @@ decisions! {
             "Set it to `\"children-first\"` if the application changes the child rows itself."
                 => "The effect is the same.",
             "Otherwise, set it to `\"accept-orphans\"`."
-                => "The row is deleted, and its child rows stay as they are until you remove them.",
+                => "The row is deleted, and its child rows stay as they are until you remove them. Earlier \
+                    builds did this.",
         ],
         manual: MYSQL_SOURCE,
     }
@@ -783,7 +805,8 @@ decisions! {
             "Set the target's `replica = true`."
                 => "The sink fires no ordinary trigger and no foreign key, even if one of them masks data.",
             "List the object in the table mapping, as in `accept_in_copy = [\"orders.mask_card\"]`."
-                => "It stays in effect. The sink refuses a listed trigger that replica mode turns off.",
+                => "It stays in effect. Earlier builds did this. The sink refuses a listed trigger that \
+                    replica mode turns off.",
             "Drop the object."
                 => "The rows are written as the events have them.",
         ],
@@ -798,7 +821,7 @@ decisions! {
         options: ["accept_in_copy"],
         answers: [
             "List the trigger in `accept_in_copy`."
-                => "The column gets the value that the trigger computes.",
+                => "The column gets the value that the trigger computes. Earlier builds did this.",
             "Drop the trigger."
                 => "The column gets the value that the event has.",
         ],
@@ -814,7 +837,7 @@ decisions! {
         options: ["accept_in_copy", "topics"],
         answers: [
             "Snapshot the parent with `ONLY`, and list the heir in `accept_in_copy`."
-                => "Each table gets its own rows.",
+                => "Each table gets its own rows. Listing the heir alone gives the rows of earlier builds.",
             "If the parent has no rows of its own, remove its topic."
                 => "Only the heir is written.",
         ],
@@ -861,7 +884,7 @@ decisions! {
         answers: [
             "Grant a write privilege on the whole database."
                 => "The row gets its new key, unless such a foreign key shows. One in another database stays \
-                    hidden.",
+                    hidden. Earlier builds changed the key too.",
             "Set the target's `replica = true`."
                 => "The row gets its new key. The sink fires no foreign key.",
         ],
@@ -933,7 +956,7 @@ decisions! {
             "Delete the rows yourself, and `skip` the record."
                 => "The table is empty, like its source.",
             "Add a mapping that skips every `TRUNCATE`."
-                => "The rows stay.",
+                => "The rows stay. Earlier builds did this.",
         ],
         manual: CHANGES_THAT_A_COPY_MISSES,
     }
