@@ -28,6 +28,7 @@ mod psql;
 mod redis;
 mod report;
 mod shapes;
+mod tables;
 mod timed;
 mod transaction;
 
@@ -218,6 +219,9 @@ async fn measure(options: &Options) -> Vec<Figure> {
     }
     for shape in shapes::ALL.iter().filter(|shape| options.wants(shape.name)) {
         figures.push(shape.measure(kafka().await, &postgres, rows, options.rounds()).await);
+    }
+    for tables in tables::ALL.iter().filter(|tables| options.wants(tables.name)) {
+        figures.push(tables.measure(kafka().await, &postgres, rows, options.rounds()).await);
     }
 
     for format in &formats::ALL {
