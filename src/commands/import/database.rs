@@ -90,6 +90,13 @@ fn target(
     draft.kind = kind;
 
     let mut given = parameters(query)?;
+    let schema = match kind {
+        "postgres" => given.get("currentSchema").and_then(|path| path.split(',').next()).unwrap_or("public"),
+        "mysql" => address.trim_start_matches('/').split_once('/').map_or("", |(_, database)| database),
+        _ => "main",
+    };
+    draft.schema = schema.trim().to_owned();
+
     // The JDBC drivers disagree on whether the URL or the separate setting takes precedence.
     let mut login = |name: &str, key| match (given.remove(name), settings.get(key)) {
         (Some(one), Some(other)) if one != other => {

@@ -28,6 +28,8 @@ pub(super) struct ConfigDraft {
     /// Whether the file is written into a directory, which it shares with other sinks.
     pub(super) is_in_directory: bool,
     pub(super) kind: &'static str,
+    /// The schema in which the connector finds a table whose name has none.
+    pub(super) schema: String,
     pub(super) kafka: TomlSectionLines,
     pub(super) registry: BTreeMap<String, String>,
     pub(super) sink: TomlSectionLines,

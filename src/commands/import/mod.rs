@@ -11,6 +11,7 @@ mod database;
 mod draft;
 mod environment;
 mod expressions;
+mod extract_topic;
 mod jaas;
 mod kafka;
 mod kerberos;

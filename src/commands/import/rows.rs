@@ -176,10 +176,10 @@ impl RowSettingsTranslator<'_> {
             return Err("kafka needs three key fields, or none".to_owned());
         }
         fields.iter().zip(COORDINATES).for_each(|(field, place)| self.chain.add(field, "from", place));
-        if self.chain.routers.is_empty() {
-            Ok("columns from topic, partition and offset")
-        } else {
+        if self.chain.renames_topic() {
             Err(ROUTED.to_owned())
+        } else {
+            Ok("columns from topic, partition and offset")
         }
     }
 

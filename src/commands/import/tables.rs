@@ -48,12 +48,16 @@ pub(super) fn translate(
         is_postgres,
     };
 
+    let by_field = chain.topic_field.as_ref().map(|field| naming.for_field(field, key, settings, draft));
     let tables = match (settings.list("topics"), settings.get("topics.regex")) {
         (topics, None) if !topics.is_empty() => {
             settings.take("topics", draft.sink.set("topics", topics.clone()));
-            naming.for_listed_topics(topics)
+            by_field.unwrap_or_else(|| naming.for_listed_topics(topics))
         }
-        (topics, Some(regex)) if topics.is_empty() => naming.for_pattern(&regex, settings, draft),
+        (topics, Some(regex)) if topics.is_empty() => {
+            let by_topic = naming.for_pattern(&regex, settings, draft);
+            by_field.unwrap_or(by_topic)
+        }
         _ => {
             settings.replace("topics.regex", "see topics");
             settings.refuse("topics", "exactly one of topics and topics.regex must be given");
@@ -116,6 +120,46 @@ impl TableNamingRules<'_> {
             [first, rest @ ..] if rest.iter().all(|table| table == first) => vec![(None, first.clone())],
             _ => topics.into_iter().map(Some).zip(tables).collect(),
         })
+    }
+
+    /// Returns the name for a connector whose `ExtractTopic` reads a field. `key` is the setting of the format.
+    fn for_field(
+        &self,
+        field: &str,
+        key: &str,
+        settings: &mut ConnectorSettings,
+        draft: &ConfigDraft,
+    ) -> Result<TableNamesByTopic, String> {
+        // The dots in a field path must not count as those of the name.
+        const FIELD: &str = "\0";
+        if !self.mapping.is_empty() || self.format.contains("${source.") {
+            return Err("cannot be combined with ExtractTopic; use ${topic} in table.name.format".to_owned());
+        }
+
+        let (mut template, mut remarks) = (self.template(&self.format, FIELD)?, Vec::new());
+        if template.replace(FIELD, "").is_empty() {
+            if draft.schema.is_empty() || draft.schema.contains('$') {
+                return Err(
+                    "needs fixed text beside ${topic}; add the schema, as in shop.${topic}".to_owned()
+                );
+            }
+            template = format!("{}.{template}", draft.schema);
+            remarks.push(format!(
+                "the schema {} was added, because a name with a field needs fixed text",
+                draft.schema
+            ));
+        }
+
+        let placeholder = self.placeholder(field);
+        if template.contains(FIELD) && placeholder.contains("|qualified") {
+            remarks.push("a dot in the field is part of the name, and selects no schema".to_owned());
+        }
+
+        let template = template.replace(FIELD, &placeholder.replace("|qualified", ""));
+        if !remarks.is_empty() {
+            settings.remark(key, format!("table = {template:?}: {}", remarks.join("; ")));
+        }
+        Ok(vec![(None, template)])
     }
 
     fn table(&self, topic: &str) -> Result<String, String> {

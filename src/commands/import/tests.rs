@@ -1,5 +1,6 @@
 //! Tests the import of single settings. The tests of whole connectors are in `tests/connectors`.
 
+mod extract_topic;
 mod workers;
 
 use oncesink::internal::RegexRouter;

@@ -6,6 +6,7 @@ use oncesink::internal::RegexRouter;
 use toml::Table;
 
 use super::converters::NULL_DEFAULT;
+use super::extract_topic::{self, RENAMED_AGAIN};
 use super::settings::ConnectorSettings;
 use super::unwrap::{CLASS as UNWRAP, OLD_CLASS as OLD_UNWRAP};
 use super::values::replaces_nulls;
@@ -33,6 +34,8 @@ pub(super) struct TransformChain {
     /// The kind of the target, which determines the dialect of expressions.
     pub(super) database: &'static str,
     pub(super) routers: Vec<RegexRouter>,
+    /// The field path from which `ExtractTopic` takes the new name of the topic.
+    pub(super) topic_field: Option<String>,
     /// Whether the records are full change events that a transform unwraps.
     pub(super) unwraps: bool,
     pub(super) delete_events: DeleteEventHandling,
@@ -150,6 +153,10 @@ impl TransformChain {
                 .to_owned());
         }
 
+        if [extract_topic::CONFLUENT, extract_topic::AIVEN].iter().any(|prefix| class.starts_with(prefix)) {
+            return self.extract_topic(class, options);
+        }
+
         if name.ends_with("$Value") && !self.value_key.is_empty() {
             return Err(
                 "this transform is not supported after ValueToKey; move it before ValueToKey".to_owned()
@@ -231,6 +238,9 @@ impl TransformChain {
     }
 
     fn route(&mut self, options: &mut TransformOptions<'_>) -> TransformEquivalent {
+        if self.topic_field.is_some() {
+            return Err(RENAMED_AGAIN.to_owned());
+        }
         self.routers.push(RegexRouter::new(&options.required("regex")?, &options.required("replacement")?)?);
         Ok("the names in table")
     }
@@ -272,11 +282,15 @@ impl TransformChain {
             let name = name.trim_end_matches(['!', '?']);
             match place {
                 "static" => self.add(name, "constant", options.required("static.value")?),
-                "topic" if !self.routers.is_empty() => return Err(ROUTED.to_owned()),
+                "topic" if self.renames_topic() => return Err(ROUTED.to_owned()),
                 _ => self.add(name, "from", place.to_owned()),
             }
         }
         Ok("columns")
+    }
+
+    pub(super) fn renames_topic(&self) -> bool {
+        !self.routers.is_empty() || self.topic_field.is_some()
     }
 
     fn has_original_key(&self) -> bool {
@@ -310,7 +324,7 @@ impl TransformChain {
 }
 
 pub(super) const ROUTED: &str =
-    "a column can store only the original topic name, not the name that a router produces";
+    "a column can store only the original topic name, not the name that a transform produces";
 
 pub(super) fn path(within: &str, field: &str) -> String {
     if field.contains(['.', '[']) { format!("{within}.\"{field}\"") } else { format!("{within}.{field}") }
