@@ -87,8 +87,7 @@ impl<T: Table> TopicMappings<T> {
             let named = NamedTable { topic: topic.to_owned(), pattern, schema, table };
             let Some(section) = self.section_for(&named) else { continue };
 
-            let heading = section.table_pattern.as_ref().map(|pattern| pattern.heading.clone());
-            let route = compile(section).map_err(|why| format!("{}: {why}", heading.unwrap_or_default()))?;
+            let route = compile(section).map_err(|why| format!("table mapping {}: {why}", pattern + 1))?;
             added.push((named.topic, route));
         }
         Ok(self.with_named_tables(added))

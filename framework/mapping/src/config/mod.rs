@@ -168,8 +168,8 @@ impl ConfiguredTableMappings {
                 _ => format!("[[{path}]] number {}", index + 1),
             };
             let template = section.template(topic, pattern).ok().filter(|_| section.has_table());
-            let table_pattern = template
-                .and_then(|template| TablePattern::new(template, index, &name, || self.templates(topic)));
+            let table_pattern =
+                template.and_then(|template| TablePattern::new(template, index, || self.templates(topic)));
 
             let section = TableMappingSection {
                 index,

@@ -17,8 +17,6 @@ pub(crate) struct TablePattern {
     template: NameTemplate,
     /// The index of the mapping among those of its topic.
     pub(crate) index: usize,
-    /// The name of the mapping in messages.
-    pub(crate) heading: String,
     /// The names of the sink's other mappings.
     others: Vec<NameTemplate>,
     /// The schema of the names that have none, if it is known.
@@ -43,11 +41,10 @@ impl TablePattern {
     pub(super) fn new(
         template: NameTemplate,
         index: usize,
-        heading: &str,
         others: impl FnOnce() -> Vec<NameTemplate>,
     ) -> Option<Self> {
         template.fields().next()?;
-        Some(Self { template, index, heading: heading.to_owned(), others: others(), default_schema: None })
+        Some(Self { template, index, others: others(), default_schema: None })
     }
 
     /// Returns the pattern with its placeholders, in the form of a name.
@@ -193,7 +190,7 @@ mod tests {
     fn pattern(own: &str, others: &[&str]) -> TablePattern {
         let parse = |text: &str| PlaceholderValues::of("t").parse(text).unwrap();
         let others = || others.iter().map(|other| parse(other)).collect();
-        let pattern = TablePattern::new(parse(own), 0, "", others).unwrap();
+        let pattern = TablePattern::new(parse(own), 0, others).unwrap();
         TablePattern { default_schema: Some("public".to_owned()), ..pattern }
     }
 

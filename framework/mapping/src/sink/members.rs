@@ -143,8 +143,8 @@ impl<D: Database, C> TableSink<D, C> {
         section: TableMappingSection,
         hazards: &mut TopicHazards,
     ) -> Result<Mapping<D::Table>, SinkError> {
-        let heading = section.table_pattern.as_ref().map(|pattern| pattern.heading.clone());
-        let mapping = self.open_mapping(tx, &heading.unwrap_or_default(), topic, section, None).await?;
+        let name = format!("table mapping {}", section.index + 1);
+        let mapping = self.open_mapping(tx, &name, topic, section, None).await?;
         mapping.require_policies()?;
         Self::read_delete_action(tx, &mapping).await?;
         mapping.check_key(topic, &request.membership.keys, &[], true)?;

@@ -4,6 +4,7 @@ mod concurrent;
 mod dropped;
 mod limits;
 mod names;
+mod patterns;
 mod refusals;
 mod registered;
 mod required_keys;

@@ -1,0 +1,68 @@
+//! A delete reaches only the table that it names.
+
+use super::*;
+use crate::harness::{Sqlite, on_all};
+
+on_all!(
+    #[slow_on(mysql)]
+    tombstone_deletes_only_from_its_table
+);
+
+async fn tombstone_deletes_only_from_its_table<H: TestDatabase>() {
+    let lines = "table = { table = 'ev_${header.kind}', mode = 'upsert', delete = 'tombstone' }";
+    let pipeline = with_tables::<H>(1, lines, &["ev_a", "ev_b"]).await;
+    let delete = |kind: &str| Record::to(0).key("1").header("kind", Some(kind.as_bytes()));
+    let write = |kind: &str| delete(kind).value(r#"{"note":"n"}"#);
+    send(&pipeline, [write("a"), write("b"), delete("a"), delete("later")]).await;
+
+    let _sink = pipeline.run();
+    wait_until_consumed(&pipeline, 4).await;
+    assert_eq!((ids(&pipeline, "ev_a").await, ids(&pipeline, "ev_b").await), ("".into(), "1".into()));
+
+    // The sink must not remember that the table was missing.
+    create_table(&pipeline, "ev_later").await;
+    pipeline.schema.execute("INSERT INTO ev_later VALUES (1, 'n'), (2, 'n')").await;
+    send(&pipeline, [delete("later")]).await;
+    wait_until_consumed(&pipeline, 5).await;
+    assert_eq!(ids(&pipeline, "ev_later").await, "2");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pattern_whose_deletes_name_no_table_is_refused() {
+    for options in [
+        "table = 'ev_${value.type}', mode = 'upsert', delete = 'tombstone'",
+        "table = 'ev_${value.after.type}', format = 'debezium'",
+    ] {
+        let pipeline = with_tables::<Sqlite>(1, &format!("table = {{ {options} }}"), &[]).await;
+        pipeline.cli("run --until-end").await.assert_failure(3, "which a delete may lack");
+    }
+}
+
+fn change(table: &str, op: &str, id: i32, note: &str) -> Record {
+    let row = json!({ "id": id, "note": note });
+    let (before, after) = if op == "d" { (row, json!(null)) } else { (json!(null), row) };
+    let source = json!({ "connector": "postgresql", "table": table });
+    let event = json!({ "before": before, "after": after, "source": source, "op": op });
+    after_change(id).value(event.to_string())
+}
+
+fn after_change(id: i32) -> Record {
+    Record::to(0).key(json!({ "id": id }).to_string())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn change_events_name_their_source_table() {
+    let lines = "table = { table = 'ev_${value.source.table}', format = 'debezium', moved_rows = 'remove', \
+                 when.'value.after.note' = 'in' }";
+    let pipeline = with_tables::<Sqlite>(1, lines, &["ev_a", "ev_b"]).await;
+    let heartbeat = Record::to(0).key(r#"{"serverName":"s"}"#).value(r#"{"ts_ms":1}"#);
+    let created = [("a", 1), ("a", 2), ("b", 1), ("b", 2)].map(|(table, id)| change(table, "c", id, "in"));
+    send(&pipeline, created.into_iter().chain([heartbeat])).await;
+    pipeline.run_until_end().await;
+
+    // In a new process, a removal is the first to need each table.
+    send(&pipeline, [change("a", "d", 1, ""), after_change(1), change("b", "u", 2, "out")]).await;
+    pipeline.run_until_end().await;
+    assert_eq!((ids(&pipeline, "ev_a").await, ids(&pipeline, "ev_b").await), ("2".into(), "1".into()));
+    pipeline.cli("verify").await.assert_success();
+}
