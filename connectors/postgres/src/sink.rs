@@ -73,7 +73,7 @@ impl Database for Postgres {
         }
 
         catalog::add_missing_permissions(tx, &mut table).await?;
-        catalog::with_time_zone(tx, table).await
+        catalog::with_time_zone(tx, table, options).await
     }
 
     /// Returns the full name that a new table would get, or `None` if the name is taken.
@@ -97,8 +97,10 @@ impl Database for Postgres {
         // A custom statement is a user's code too.
         tx.stop_sharing_sessions();
         tx.disable_jit().await?;
+
+        let sql = statement.text(|_| "?".to_owned());
         let table = custom_sql::prepare(tx, statement).await?;
-        catalog::with_time_zone(tx, table).await
+        catalog::statement_with_time_zone(tx, table, &sql).await
     }
 
     async fn check_written_table(tx: &mut Tx, table: &WrittenTable) -> Result<Option<String>, SinkError> {

@@ -58,14 +58,19 @@ impl TargetOption {
                 ));
             }
         };
-        let Some(option) = &zone.option else {
-            return Some(format!("the database's time zone is {}. {}", zone.name, zone.advice()));
+        let Some(option) = zone.option.as_ref().filter(|_| !zone.is_guess()) else {
+            return Some(format!(
+                "{}, which matters to defaults and triggers. {}",
+                zone.describe(),
+                zone.advice()
+            ));
         };
         let option = format!("session_time_zone = {}", toml_string(option.name()));
         self.add(&option);
         Some(format!(
-            "the target has {option}, so that defaults and triggers use the database's time zone. To store \
-             the times of records as local times too, set zone in the table mapping"
+            "the target has {option}, so that defaults and triggers use the database's time zone. If your \
+             application stores UTC, as Rails and Prisma do, change it to \"UTC\". To store the times of records as \
+             local times too, set zone in the table mapping"
         ))
     }
 

@@ -124,3 +124,33 @@ async fn the_warnings_about_options_are_printed() {
     let command = "oncesink test --records records.jsonl --print";
     folder.assert_output(command, 0, "warning: t: columns.at: timestamp_converter imitates").await;
 }
+
+#[tokio::test]
+async fn timestamp_converter_is_refused_only_if_it_would_ignore_the_zone() {
+    const BERLIN: &str = "zone = 'Europe/Berlin'";
+    const LOCAL: (&str, &str) = (", format = 'dd.MM.yyyy HH:mm'", r#""30.11.2026 12:00""#);
+    const OFFSET: (&str, &str) = (", format = 'dd.MM.yyyy HH:mmXXX'", r#""30.11.2026 12:00+01:00""#);
+    const EPOCH: (&str, &str) = ("", "1796040000000");
+
+    for (options, target, column, (format, value), is_refused) in [
+        (BERLIN, "timestamp", "timestamp", LOCAL, true),
+        (BERLIN, "unix", "bigint", LOCAL, true),
+        (BERLIN, "date", "date", EPOCH, true),
+        (BERLIN, "time", "time", OFFSET, true),
+        (BERLIN, "timestamp", "timestamptz", OFFSET, false),
+        (BERLIN, "timestamp", "timestamp", EPOCH, false),
+        (BERLIN, "date", "date", LOCAL, false),
+        ("zone = 'Etc/UTC'", "timestamp", "timestamp", LOCAL, false),
+        ("zone = 'Europe/Berlin'\nconvert_like = 'confluent-jdbc'", "timestamp", "timestamp", LOCAL, false),
+    ] {
+        let transform = format!("columns.at.timestamp_converter = {{ target = '{target}'{format} }}");
+        let mapping = format!("[sinks.shop.table]\ntable = 't'\n{options}\n{transform}");
+        let folder = Folder::new();
+        folder.write("oncesink.toml", configuration("postgres", "['t']", &mapping));
+        folder.write("oncesink.sql", format!("CREATE TABLE t (at {column});"));
+        folder.write("records.jsonl", format!(r#"{{"at": {value}}}"#));
+
+        let (code, text) = if is_refused { (2, "decision ignored_zone") } else { (0, r#""insert""#) };
+        folder.assert_output("oncesink test --records records.jsonl --print", code, text).await;
+    }
+}

@@ -1,6 +1,7 @@
 //! Behaviour that is specific to one database, or to one way of hosting it.
 
 mod backups;
+mod default_zones;
 mod hosted;
 mod mysql;
 mod poolers;

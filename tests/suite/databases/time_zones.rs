@@ -5,7 +5,6 @@ use jiff::tz::TimeZone;
 use oncesink_test_support::Servers;
 use oncesink_test_support::kafka::Record;
 use oncesink_test_support::mysql::MysqlServer;
-use oncesink_test_support::postgres::PostgresServer;
 use serde_json::{Value, json};
 
 use crate::harness::{
@@ -27,10 +26,10 @@ on_pooler!(
 );
 
 const EIGHT_HOURS_EAST: &str = ", session_time_zone = '+08:00'";
-const INSTANT: &str = "2026-07-01T23:30:00Z";
+pub(super) const INSTANT: &str = "2026-07-01T23:30:00Z";
 
 /// Adds the table `t`, which has an instant `at` and a local time `created`.
-async fn with_table<P: TestDatabase>(mut pipeline: TestPipeline<P>) -> TestPipeline<P> {
+pub(super) async fn with_table<P: TestDatabase>(mut pipeline: TestPipeline<P>) -> TestPipeline<P> {
     let (instant, local) =
         if P::KIND == "mysql" { ("timestamp NULL", "datetime") } else { ("timestamptz", "timestamp") };
     let ddl = format!(
@@ -43,14 +42,21 @@ async fn with_table<P: TestDatabase>(mut pipeline: TestPipeline<P>) -> TestPipel
     pipeline
 }
 
-async fn produce<P: TestDatabase>(pipeline: &TestPipeline<P>, rows: impl IntoIterator<Item = Value>) {
+pub(super) async fn produce<P: TestDatabase>(
+    pipeline: &TestPipeline<P>,
+    rows: impl IntoIterator<Item = Value>,
+) {
     let time: Timestamp = INSTANT.parse().unwrap();
     let record = |row: Value| Record::to(0).value(row.to_string()).timestamp(time.as_millisecond());
     pipeline.kafka.produce(&pipeline.topic, Vec::from_iter(rows.into_iter().map(record))).await;
 }
 
 /// Returns by how many hours the times in a column are ahead of UTC. They must all agree.
-async fn hours_ahead<P: TestDatabase>(pipeline: &TestPipeline<P>, table: &str, column: &str) -> i64 {
+pub(super) async fn hours_ahead<P: TestDatabase>(
+    pipeline: &TestPipeline<P>,
+    table: &str,
+    column: &str,
+) -> i64 {
     let seconds = match P::KIND {
         "mysql" => format!("TIMESTAMPDIFF(SECOND, UTC_TIMESTAMP(), {column})"),
         _ => format!("extract(epoch FROM {column} - now())"),
@@ -58,7 +64,7 @@ async fn hours_ahead<P: TestDatabase>(pipeline: &TestPipeline<P>, table: &str, c
     pipeline.schema.number(&format!("SELECT (SELECT DISTINCT round({seconds} / 3600) FROM {table})")).await
 }
 
-async fn instants<P: TestDatabase>(pipeline: &TestPipeline<P>, column: &str) -> Vec<String> {
+pub(super) async fn instants<P: TestDatabase>(pipeline: &TestPipeline<P>, column: &str) -> Vec<String> {
     let texts = pipeline.schema.texts(&format!("SELECT left(concat({column}), 19) FROM t ORDER BY id")).await;
     texts.iter().map(|text| text.replace(' ', "T") + "Z").collect()
 }
@@ -154,10 +160,10 @@ async fn check_and_init_name_the_zone_of_the_database<P: TestDatabaseServer>() {
     }
     let option = format!("session_time_zone = \"{zone}\"");
     produce(&pipeline, [json!({ "id": 1 })]).await;
-    pipeline.cli("check").await.assert_failure(3, "would be shifted.");
-    pipeline.cli("check").await.assert_failure(3, &format!("Set {option}"));
+    pipeline.cli("check").await.assert_failure(3, "Which time does your application store there?");
+    pipeline.cli("check").await.assert_failure(3, &format!("set target.{option}"));
     pipeline.cli("check").await.assert_failure(3, "times that are computed for trigger logs");
-    pipeline.cli("run --until-end").await.assert_failure(4, "rows get the same times");
+    pipeline.cli("run --until-end").await.assert_failure(4, "the sink's zone so far");
 
     pipeline.target_options = ", session_time_zone = 'UTC'".into();
     let checked = pipeline.cli("check").await.assert_success();
@@ -191,24 +197,8 @@ async fn the_zone_of_a_jdbc_url_does_not_shift_defaults_on_mysql() {
     produce(&pipeline, [json!({ "id": 1 })]).await;
 
     pipeline.cli("check").await.assert_failure(3, "have no effect: serverTimezone");
-    pipeline.cli("run --until-end").await.assert_failure(4, "The sink's sessions use UTC");
+    pipeline.cli("run --until-end").await.assert_failure(4, "decision shifted_time");
     assert_eq!(pipeline.schema.count("t").await, 0);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow"]
-async fn the_zone_of_a_dedicated_postgres_server_is_found() {
-    let server = PostgresServer::start_with(&[("log_timezone", "Asia/Tokyo")]).await;
-    let mut pipeline = with_table(TestPipeline::on_postgres(&server, "zone", 1).await).await;
-    produce(&pipeline, [json!({ "id": 1 })]).await;
-    pipeline.schema.execute("ALTER SYSTEM SET timezone = 'America/Lima'").await;
-    pipeline.cli("check").await.assert_failure(3, "time zone is America/Lima");
-    // An ordinary role cannot read the server's files.
-    pipeline.url = pipeline.schema.account("secret").await;
-    pipeline.cli("check").await.assert_failure(3, "time zone is Asia/Tokyo");
-    let database = &pipeline.schema.texts("SELECT current_database()::text").await[0];
-    pipeline.schema.execute(&format!("ALTER DATABASE {database} SET timezone = 'Asia/Shanghai'")).await;
-    pipeline.cli("check").await.assert_failure(3, "time zone is Asia/Shanghai");
 }
 
 /// Returns the statements that give a server the rules of Berlin, and wrongly the same rules for Paris.
@@ -265,7 +255,7 @@ async fn daylight_saving_time_shifts_no_instant_on_a_dedicated_mysql_server() {
     assert_eq!(instants(&pipeline, "at").await, unique);
     pipeline.cli("verify").await.assert_success();
 
-    let berlin = std::mem::replace(&mut pipeline.target_options, ", session_time_zone = '+01:00'".into());
+    let berlin = std::mem::replace(&mut pipeline.target_options, ", session_time_zone = 'UTC'".into());
     pipeline.cli("dead-letters replay --code inexact").await.assert_success();
     assert_eq!(instants(&pipeline, "at").await, all);
 

@@ -36,7 +36,9 @@ async fn verdict(url: &str, mapping: &str, value: &str) -> Verdict {
     match connect(url, mapping).await {
         Ok(mut writer) => [Written, Bad][write(&mut writer, &[(key, value)]).await.unwrap().len()],
         Err(error) => {
-            assert!(error.contains("With \"UTC\", rows get the same times"), "{error}");
+            let decision =
+                if url.contains("SYSTEM") { "decision system_zone" } else { "decision shifted_time" };
+            assert!(error.contains(decision) && error.contains("session_time_zone"), "{error}");
             Refused
         }
     }
@@ -136,4 +138,43 @@ async fn clocks_and_parameters_count_until_the_session_has_a_zone_on_mysql() {
     assert_eq!(verdict(&format!("{url}?time-zone=+08:00"), &mapping, EPOCH).await, Written);
     let stored = session.texts("SELECT CONCAT(UNIX_TIMESTAMP(at)) FROM t WHERE id = 1").await;
     assert_eq!(stored, [[Some("1796040000".to_owned())]]);
+}
+
+#[tokio::test]
+async fn the_system_zone_takes_everything_but_instants_on_mysql() {
+    const INSTANT: &str = r#"{"id":1,"n":1,"at":"2026-11-30T12:00:00Z"}"#;
+    const EPOCH: &str = r#"{"id":1,"n":1,"at":1796040000}"#;
+    const DECLARED: &str = r#"{"payload":{"id":1,"n":1,"at":1796040000000},"schema":{"type":"struct","fields":[
+        {"field":"id","type":"int32"},{"field":"n","type":"int32"},
+        {"field":"at","type":"int64","name":"org.apache.kafka.connect.data.Timestamp"}]}}"#;
+    let url = Servers::shared().await.mysql().await.database("system").await.root_url();
+    migrate(&url).await;
+    let mut session = Session::open(&url).await.unwrap();
+
+    let (instant, local) =
+        (table("timestamp NULL DEFAULT CURRENT_TIMESTAMP"), table("datetime DEFAULT NOW()"));
+    let statement = |form: &str| format!("sql = 'INSERT INTO t VALUES (:id, :n, NULL, :at)'\n{form}");
+
+    for (setup, mapping, value, expected) in [
+        (&local, String::new(), PLAIN, Written),
+        (&local, String::new(), INSTANT, Written),
+        (&local, String::new(), DECLARED, Written),
+        (&instant, String::new(), PLAIN, Written),
+        (&instant, String::new(), r#"{"id":1,"n":1,"at":null}"#, Written),
+        (&instant, "exclude = ['at']".to_owned(), INSTANT, Written),
+        (&instant, "columns.at.sql = 'NOW()'".to_owned(), PLAIN, Written),
+        (&instant, String::new(), INSTANT, Bad),
+        (&instant, String::new(), DECLARED, Bad),
+        (&instant, "zone = 'Europe/Berlin'".to_owned(), WITH_TIME, Bad),
+        (&instant, "by_name = true\ncolumns.at = 'timestamp'".to_owned(), PLAIN, Refused),
+        (&instant, "mode = 'upsert'\ndelete = 'soft:at'".to_owned(), PLAIN, Refused),
+        (&local, statement("columns.at.as = 'time'"), WITH_TIME, Written),
+        (&local, statement("columns.at.as = 'time'"), INSTANT, Bad),
+        (&local, statement(""), DECLARED, Bad),
+        (&local, statement("columns.at.as = 'epoch-s'"), EPOCH, Refused),
+    ] {
+        session.execute(setup).await.unwrap();
+        let found = verdict(&format!("{url}?time-zone=SYSTEM"), &mapping, value).await;
+        assert_eq!(found, expected, "{setup}\n{mapping}\n{value}");
+    }
 }

@@ -35,7 +35,8 @@ pub(crate) async fn with_time_zone(tx: &mut Tx, mut table: Table) -> Result<Tabl
             takes_instants = true;
         }
     }
-    if takes_instants && !session_zone.is_offset() {
+    // No instant is converted for the zone of the server's operating system.
+    if takes_instants && !session_zone.is_offset() && !session_zone.is_system() {
         require_same_rules(tx, &session_zone).await?;
     }
     table.omissions = Omissions::of(&table);
@@ -52,10 +53,13 @@ async fn require_same_rules(tx: &mut Tx, zone: &SessionZone) -> Result<(), Failu
         format!("SELECT CONCAT(YEAR(FROM_UNIXTIME(COALESCE({}))))", Vec::from_iter(differences).join(", "));
     let year: Option<String> = tx.sql().fetch_one(AssertSqlSafe(query)).await?.try_get_unchecked(0)?;
     let Some(year) = year else { return Ok(()) };
+
+    let offset = zone.lasting_offset().map(|offset| format!(", or set session_time_zone = {offset:?}"));
     Err(Failure::fatal(format!(
         "the server and this host have different rules for the time zone {} in {year}, so TIMESTAMP values \
-         would be shifted. Update the time zone data of both, or set session_time_zone to an offset",
-        zone.name()
+         would be shifted. Update the time zone data of both{}",
+        zone.name(),
+        offset.unwrap_or_default()
     )))
 }
 

@@ -56,11 +56,25 @@ pub(super) async fn require_known(
     match connection.execute(AssertSqlSafe(format!("{}{SET_UTC}", server.set_time_zone()))).await {
         Ok(_) => Ok(()),
         Err(error) if classify::number(&error) == Some(ER_UNKNOWN_TIME_ZONE) => Err(Failure::fatal(format!(
-            "the server does not know the time zone {}. Load its time zone tables with mysql_tzinfo_to_sql, or \
-             set session_time_zone to an offset such as \"+02:00\"",
-            zone.name()
+            "the server does not know the time zone {}. Load its time zone tables with mysql_tzinfo_to_sql{}",
+            zone.name(),
+            way_without_tables(zone)
         ))),
         Err(error) => Err(error.into()),
+    }
+}
+
+/// Returns the end of the advice for a zone that the server does not know. An offset would be wrong for a part
+/// of the year if the zone has daylight saving time.
+fn way_without_tables(zone: &SessionZone) -> String {
+    match zone.lasting_offset() {
+        _ if zone.is_offset() => String::new(),
+        Some(offset) => format!(", or set session_time_zone = {offset:?}"),
+        None => {
+            ". If the server's operating system has that zone, and the sink writes no TIMESTAMP values, set \
+                 session_time_zone = \"SYSTEM\" instead"
+                .to_owned()
+        }
     }
 }
 
@@ -73,6 +87,5 @@ impl Tx {
 
 /// Returns the server's default zone, given `@@global.time_zone` and `@@system_time_zone`.
 pub(super) fn database_zone(global: String, system: String) -> Option<DatabaseZone> {
-    // The zone of the operating system is only an abbreviation. London, for example, has GMT in winter.
-    if global == "SYSTEM" { DatabaseZone::new(system, false) } else { DatabaseZone::new(global, true) }
+    if global == "SYSTEM" { DatabaseZone::of_system(system) } else { DatabaseZone::new(global, true) }
 }

@@ -88,7 +88,7 @@ fn parse_zone(name: &str, value: &str) -> Result<SessionZone, String> {
     } else {
         value.trim_matches('\'').replace(' ', "+")
     };
-    SessionZone::parse(&zone).map_err(|why| format!("the url's parameter {name:?}: {why}"))
+    SessionZone::try_from(zone).map_err(|why| format!("the url's parameter {name:?}: {why}"))
 }
 
 /// A URL whose parameters have been checked.
@@ -281,6 +281,7 @@ mod tests {
             ("connectionTimeZone=LOCAL&forceConnectionTimeZoneToSession=false", None),
             ("connectionTimeZone=SERVER&forceConnectionTimeZoneToSession=true", None),
             ("forceConnectionTimeZoneToSession=true&serverTimezone=Asia/Shanghai", Some("Asia/Shanghai")),
+            ("time_zone=%27system%27", Some("SYSTEM")),
             ("time-zone=+02:00&serverTimezone=Asia/Shanghai", Some("+02:00")),
         ] {
             assert_eq!(parse(query).unwrap().time_zone.as_ref().map(SessionZone::name), expected, "{query}");

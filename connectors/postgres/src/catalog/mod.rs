@@ -61,7 +61,7 @@ pub(crate) use read::{check_written_table, free_table_name, read};
 pub(crate) use requirements::RequiredOperations;
 pub(crate) use sequence::SequenceColumn;
 pub(crate) use syntax::{GeometricShape, MoneyFormat, ServerParsedType, TextSyntax};
-pub(crate) use time_zone::with_time_zone;
+pub(crate) use time_zone::{statement_with_time_zone, with_time_zone};
 pub(crate) use triggers::with_user_triggers;
 pub(crate) use types::{ColumnType, TextCast, TypeCatalog};
 pub(crate) use user_code::{may_run_queries, runs_user_code};

@@ -1,8 +1,11 @@
-//! Reads the SQL that a table evaluates for a row, if other clients evaluate it in another time zone.
+//! Reads the SQL that a table evaluates for a row, and the time zone in which other clients evaluate it.
+//!
+//! That zone may cost a login, so it is read only for SQL that can depend on it.
 
 use oncesink_engine::SinkError;
 use oncesink_sql::internal::replica::TableObject;
-use oncesink_sql::internal::time_zone::Computation;
+use oncesink_sql::internal::time_zone::{Computation, statement_may_use_zone, table_may_use_zone};
+use oncesink_sql::plan::TableMappingSection;
 use sqlx::AssertSqlSafe;
 
 use super::{Table, with_user_triggers};
@@ -31,25 +34,58 @@ const COMPUTATIONS: &str = "
      WHERE t.tgrelid = $1 AND @is_user_trigger AND t.tgenabled IN ('O', 'A')
      ORDER BY 1, 2";
 
-/// Adds what the checks of the time zone need to the description of a table or a custom statement.
-pub(crate) async fn with_time_zone(tx: &mut Tx, mut table: Table) -> Result<Table, SinkError> {
-    let Some(zone) = tx.other_time_zone().await? else { return Ok(table) };
+/// Adds what the checks of the time zone need to the description of a table.
+pub(crate) async fn with_time_zone(
+    tx: &mut Tx,
+    table: Table,
+    options: &TableMappingSection,
+) -> Result<Table, SinkError> {
+    if tx.has_time_zone() {
+        return Ok(table);
+    }
+
     // The values of a copy were computed by its source.
-    let rows: Vec<(String, String, String)> = if table.statement.is_some() || tx.is_replica() {
-        Vec::new()
-    } else {
-        let sql = with_user_triggers(COMPUTATIONS);
-        sqlx::query_as(AssertSqlSafe(sql.as_str()))
-            .persistent(!tx.is_pooled())
-            .bind(table.oid)
-            .fetch_all(tx.sql())
-            .await?
-    };
+    let computations = if tx.is_replica() { Vec::new() } else { computations(tx, &table).await? };
+    if !table_may_use_zone(&table, options, &computations) {
+        return Ok(table);
+    }
+    with_other_zone(tx, table, computations).await
+}
+
+/// Does the same for a custom statement.
+pub(crate) async fn statement_with_time_zone(
+    tx: &mut Tx,
+    table: Table,
+    sql: &str,
+) -> Result<Table, SinkError> {
+    if !statement_may_use_zone(sql) {
+        return Ok(table);
+    }
+    with_other_zone(tx, table, Vec::new()).await
+}
+
+async fn with_other_zone(
+    tx: &mut Tx,
+    mut table: Table,
+    computations: Vec<Computation>,
+) -> Result<Table, SinkError> {
+    let zone = tx.other_time_zone().await?;
+    table.objects.extend(zone.map(|zone| TableObject::OtherTimeZone { zone, computations }));
+    Ok(table)
+}
+
+async fn computations(tx: &mut Tx, table: &Table) -> Result<Vec<Computation>, sqlx::Error> {
+    let sql = with_user_triggers(COMPUTATIONS);
+    let rows: Vec<(String, String, String)> = sqlx::query_as(AssertSqlSafe(sql.as_str()))
+        .persistent(!tx.is_pooled())
+        .bind(table.oid)
+        .fetch_all(tx.sql())
+        .await?;
+
     let computations = rows.into_iter().map(|(kind, name, sql)| match kind.as_str() {
         "check" => Computation::Check { name, sql },
         "trigger" => Computation::Trigger { name, sql },
         kind => Computation::Default { column: name, sql, is_instant: kind == "instant" },
     });
-    table.objects.push(TableObject::OtherTimeZone { zone, computations: computations.collect() });
-    Ok(table)
+    Ok(computations.collect())
 }

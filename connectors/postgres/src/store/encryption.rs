@@ -8,11 +8,14 @@ use std::net::TcpStream;
 use std::path::PathBuf;
 
 use oncesink_engine::entries::TargetCheck;
-use oncesink_engine::internal::ca_file::{self, ConnectError, DriverSocket, ServerAddress, UnverifiedServer};
+use oncesink_engine::internal::ca_file::{
+    self, ConnectError, DriverSocket, ServerAddress, UnverifiedServer, VerifiedStream,
+};
 use oncesink_engine::internal::diagnose::{self, TlsFiles, TlsOptionNames, TlsProbeResult, TlsVerification};
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{ConnectOptions, PgConnection};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::net::UnixStream;
 
 use super::url;
 use super::url_parameters::SYSTEM_AUTHORITIES;
@@ -37,7 +40,7 @@ pub(super) fn with_implied_mode(options: PgConnectOptions) -> PgConnectOptions {
 }
 
 /// Returns whether the server must be verified against a CA file.
-fn needs_ca_file(options: &PgConnectOptions) -> bool {
+pub(super) fn needs_ca_file(options: &PgConnectOptions) -> bool {
     may_use_tls(options) && files(options).ca.is_some()
 }
 
@@ -49,7 +52,7 @@ fn names_system_authorities(options: &PgConnectOptions) -> bool {
     path(options, "sslrootcert").is_some_and(|path| path.as_os_str() == SYSTEM_AUTHORITIES)
 }
 
-fn is_local(options: &PgConnectOptions) -> bool {
+pub(super) fn is_local(options: &PgConnectOptions) -> bool {
     options.get_socket().is_some() || options.get_host().starts_with('/')
 }
 
@@ -67,18 +70,43 @@ pub(super) async fn connect(options: &PgConnectOptions) -> Result<PgConnection, 
         return Ok(options.connect().await?);
     }
 
-    let port = options.get_port();
-    let address = ServerAddress { host: options.get_host(), ip: url::host_address(options), port };
+    let server = verify_with_ca_file(options).await?;
+    connect_through(options, |driver| ca_file::relay(driver, server)).await
+}
+
+/// Makes the TLS connection to a server that [needs a CA file](needs_ca_file).
+pub(super) async fn verify_with_ca_file(options: &PgConnectOptions) -> Result<VerifiedStream, ConnectError> {
+    let address =
+        ServerAddress { host: options.get_host(), ip: url::host_address(options), port: options.get_port() };
     let mut server = UnverifiedServer::reach(address, files(options), verification(options), KEYS).await?;
-    server.stream.write_all(&SSL_REQUEST).await?;
-    if !agrees_to_tls(server.stream.read_u8().await?)? {
+    if !ask_for_tls(&mut server.stream).await? {
         return Err(ConnectError::no_tls());
     }
-    let server = server.verify().await?;
+    server.verify().await
+}
 
-    let socket = DriverSocket::bind(&format!(".s.PGSQL.{port}"))?;
+/// Returns whether the server agrees to a TLS handshake.
+pub(super) async fn ask_for_tls(server: &mut (impl AsyncRead + AsyncWrite + Unpin)) -> io::Result<bool> {
+    server.write_all(&SSL_REQUEST).await?;
+    agrees_to_tls(server.read_u8().await?)
+}
+
+/// Has the driver log in through a private socket, whose other end `serve` relays to the server.
+pub(super) async fn connect_through<Serving>(
+    options: &PgConnectOptions,
+    serve: impl FnOnce(UnixStream) -> Serving,
+) -> Result<PgConnection, ConnectError>
+where
+    Serving: Future<Output = Result<(), ConnectError>> + Send + 'static,
+{
+    let socket = DriverSocket::bind(&socket_name(options.get_port()))?;
     let local = options.clone().ssl_mode(PgSslMode::Disable).socket(socket.directory());
-    socket.connect(local.connect(), |driver| ca_file::relay(driver, server)).await
+    socket.connect(local.connect(), serve).await
+}
+
+/// Returns the file name of a server's Unix socket.
+pub(super) fn socket_name(port: u16) -> String {
+    format!(".s.PGSQL.{port}")
 }
 
 /// Reports a mode that does not verify the server's host name.
@@ -88,7 +116,7 @@ pub(super) fn report_limits(options: &PgConnectOptions, found: &mut TargetCheck)
     }
 }
 
-fn verification(options: &PgConnectOptions) -> TlsVerification {
+pub(super) fn verification(options: &PgConnectOptions) -> TlsVerification {
     match options.get_ssl_mode() {
         PgSslMode::VerifyFull => TlsVerification::AuthorityAndName,
         PgSslMode::VerifyCa => TlsVerification::Authority,
@@ -122,7 +150,7 @@ pub(super) fn has_certificate(options: &PgConnectOptions) -> bool {
 }
 
 /// Returns the TLS files from the URL or the environment.
-fn files(options: &PgConnectOptions) -> TlsFiles {
+pub(super) fn files(options: &PgConnectOptions) -> TlsFiles {
     let ca = path(options, "sslrootcert").filter(|path| path.as_os_str() != SYSTEM_AUTHORITIES);
     TlsFiles { ca, certificate: path(options, "sslcert"), key: path(options, "sslkey") }
 }

@@ -25,11 +25,14 @@ mod connect;
 mod connect_failure;
 mod encryption;
 mod replica;
+mod server_stream;
 mod session;
 mod session_settings;
 mod sharing;
 mod time_zone;
 mod unnamed; // Builds queries as unnamed prepared statements.
+mod zone_login;
+mod zone_reader;
 pub(crate) use classify::CaughtError;
 pub use session::{Session, SessionId};
 
@@ -107,7 +110,7 @@ pub struct Postgres {
     event_author: Arc<str>,
     /// See [`Self::with_replica_mode`].
     is_replica: bool,
-    pool: PoolMember<PostgresDriver>,
+    pool: Arc<PoolMember<PostgresDriver>>,
     /// Whether a table may run a user's queries, as in a trigger.
     has_user_queries: Arc<AtomicBool>,
     left_savepoints: LeftSavepoints,
@@ -157,7 +160,7 @@ impl Postgres {
             group: group.into(),
             event_author: names::application_name(group).into(),
             is_replica: false,
-            pool: PoolMember::new(servers.iter().map(sharing::address)),
+            pool: Arc::new(PoolMember::new(servers.iter().map(sharing::address))),
             has_user_queries: Arc::default(),
             left_savepoints: LeftSavepoints::default(),
             sessions_ended: AtomicU64::new(0),

@@ -17,6 +17,7 @@ use sqlx::Connection;
 use uuid::Uuid;
 
 use super::sharing::PostgresDriver;
+use super::zone_reader::ZoneReader;
 
 /// Identifies a session on the server, even if a later session gets the same process id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -107,10 +108,8 @@ pub struct Session {
     pub(super) is_replica: bool,
     /// Whether a table of the store may run a user's queries, as in a trigger.
     pub(super) has_user_queries: Arc<AtomicBool>,
-    /// Whether the user has named the session's time zone.
-    pub(super) has_time_zone: bool,
-    /// The default time zone of other clients, once it has been read.
-    pub(super) database_zone: Option<String>,
+    /// Reads the default time zone of other clients. It is absent if the user has named the session's zone.
+    pub(super) zone_reader: Option<Arc<ZoneReader>>,
     /// The index of the session's server among the hosts of the URL.
     pub(super) server: usize,
     /// Whether a connector has had a transaction on this session, and may rely on its mode.

@@ -73,8 +73,8 @@ impl Postgres {
     pub(super) async fn session(&self, purpose: Purpose) -> Result<Session, Failure> {
         let password = self.config.password.as_ref().map(Secret::expose);
         let login = (self.config.url.expose(), password, self.is_pooled(), self.settings.is_read_only);
-        let mut lease =
-            self.pool.lease(purpose, format!("{login:?}"), self.settings.statement_timeout()).await?;
+        let login = format!("{login:?}");
+        let mut lease = self.pool.lease(purpose, login.clone(), self.settings.statement_timeout()).await?;
         let adopted = match lease.take() {
             Some((connection, facts)) => self.adopt(connection, facts, purpose).await,
             None => None,
@@ -90,12 +90,11 @@ impl Postgres {
             connection: lease,
             id: if facts.id.is_pooled() { SessionId::pooled(&self.group) } else { facts.id },
             names: self.table_names(None)?,
-            version: facts.version,
-            role: facts.role,
+            version: Arc::clone(&facts.version),
+            role: Arc::clone(&facts.role),
             is_replica: self.is_replica,
             has_user_queries: Arc::clone(&self.has_user_queries),
-            has_time_zone: self.settings.time_zone.is_some(),
-            database_zone: None,
+            zone_reader: self.zone_reader(login, &facts),
             server: facts.server,
             was_used: false,
         })

@@ -4,12 +4,13 @@
 
 use oncesink_engine::Failure;
 use oncesink_sql::internal::time_zone::{DatabaseZone, SessionZone};
-use sqlx::{Executor, PgConnection, Row};
+use sqlx::{Executor, Row};
 
 use super::session_settings::literal;
 use super::{PostgresConfig, Tx, url};
 
-/// Reads the default zone of the role or the database, and whether we may read the server's files.
+/// Reads the default zone of the role or the database, and the zone of the log. It also reads the server's
+/// clock and when the configuration files were last loaded, both in microseconds.
 const DEFAULT_ZONE: &str = "
     SELECT (SELECT split_part(setting, '=', 2)
               FROM pg_catalog.pg_db_role_setting s, UNNEST(s.setconfig) AS setting
@@ -18,12 +19,9 @@ const DEFAULT_ZONE: &str = "
                AND s.setrole IN (0, quote_ident(session_user)::regrole::oid)
              ORDER BY s.setrole DESC, s.setdatabase DESC
              LIMIT 1) AS zone,
-           has_function_privilege('pg_catalog.pg_show_all_file_settings()', 'EXECUTE') AS sees_files,
-           current_setting('log_timezone') AS log_zone";
-
-const ZONE_IN_FILES: &str = "
-    SELECT setting FROM pg_catalog.pg_show_all_file_settings() WHERE lower(name) = 'timezone'
-     ORDER BY seqno DESC LIMIT 1";
+           current_setting('log_timezone') AS log_zone,
+           (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint AS now,
+           (EXTRACT(EPOCH FROM pg_conf_load_time()) * 1000000)::bigint AS loaded";
 
 /// Returns the argument of SET TIME ZONE for the option, or else for the URL.
 pub(super) fn setting(
@@ -31,6 +29,12 @@ pub(super) fn setting(
     option: Option<SessionZone>,
 ) -> Result<Option<String>, Failure> {
     Ok(match option {
+        Some(zone) if zone.is_system() => {
+            return Err(Failure::configuration(
+                "session_time_zone = \"SYSTEM\" applies only to MySQL and MariaDB. Set it to the zone that SHOW \
+                 timezone prints in psql",
+            ));
+        }
         // As a string, an offset would count westwards.
         Some(zone) if zone.is_offset() => Some(format!("INTERVAL {} HOUR TO MINUTE", literal(zone.name()))),
         Some(zone) => Some(literal(zone.name())),
@@ -39,30 +43,41 @@ pub(super) fn setting(
 }
 
 impl Tx {
-    /// See [`oncesink_sql::internal::offsets::SqlStore::other_time_zone`].
+    /// Returns whether the user has named the session's time zone.
+    pub(crate) fn has_time_zone(&self) -> bool {
+        self.session.zone_reader.is_none()
+    }
+
+    /// See [`oncesink_sql::internal::offsets::SqlStore::other_time_zone`]. It may cost a login.
     pub(crate) async fn other_time_zone(&mut self) -> Result<Option<DatabaseZone>, sqlx::Error> {
-        if !self.session.has_time_zone && self.session.database_zone.is_none() {
-            self.session.database_zone = Some(database_zone(self.sql()).await?);
+        let Some(reader) = self.session.zone_reader.clone() else { return Ok(None) };
+        let row = self.sql().fetch_one(DEFAULT_ZONE).await?;
+        if let Some(name) = row.try_get("zone")? {
+            return Ok(database_zone(name));
         }
-        let name = self.session.database_zone.clone().filter(|name| name != "GMT");
-        Ok(name.and_then(|name| {
-            let is_offset = name.starts_with(['+', '-']);
-            DatabaseZone::new(name, !is_offset)
-        }))
+
+        let mut reading = Box::pin(reader.server_zone(row.try_get("now")?, row.try_get("loaded")?));
+        let announced = loop {
+            match tokio::time::timeout(reader.idle_max() / 4, &mut reading).await {
+                Ok(announced) => break announced,
+                // The server would end a transaction that stays idle.
+                Err(_) => self.sql().execute("SELECT 1").await?,
+            };
+        };
+
+        Ok(match announced {
+            Some(name) => database_zone(name),
+            // `initdb` gives both settings the same value.
+            None => database_zone(row.try_get("log_zone")?).map(DatabaseZone::guessed),
+        })
     }
 }
 
-/// Returns the zone that a client gets if it names none. The session does not show it, because the driver asks
-/// for UTC when it connects. The last resort is the zone of the log, to which `initdb` gives the same value.
-async fn database_zone(connection: &mut PgConnection) -> Result<String, sqlx::Error> {
-    let row = connection.fetch_one(DEFAULT_ZONE).await?;
-    if let Some(zone) = row.try_get("zone")? {
-        return Ok(zone);
-    }
-    if row.try_get("sees_files")?
-        && let Some(file) = connection.fetch_optional(ZONE_IN_FILES).await?
-    {
-        return file.try_get(0);
-    }
-    row.try_get("log_zone")
+/// Returns `None` for UTC, by whichever name.
+fn database_zone(name: String) -> Option<DatabaseZone> {
+    let is_offset = name.starts_with(['+', '-']);
+    let zone = DatabaseZone::new(name, !is_offset)?;
+
+    let offset = zone.option.as_ref().and_then(SessionZone::lasting_offset);
+    (offset.as_deref() != Some("+00:00")).then_some(zone)
 }

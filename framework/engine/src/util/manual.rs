@@ -88,6 +88,8 @@ sections! {
     SCHEMA_FILES: "guides/schema-files.md", Whole;
     CUSTOM_SQL: "guides/sums-and-custom-sql.md", Whole;
     ANOTHER_TIME_ZONE: "guides/time-zones.md", Heading("If the database has another zone");
+    DATES_AND_TIMES: "guides/columns.md", Heading("Dates and times");
+    SYSTEM_TIME_ZONE: "guides/time-zones.md", Heading("The zone of the operating system");
     INSTANTS_AS_LOCAL_TIMES: "guides/time-zones.md", Heading("Instants as local times");
     KEY_FIELDS_WITHOUT_COLUMN: "guides/upserts-and-deletes.md", Heading("Key fields that have no column");
     OMITTED_NULLS: "guides/upserts-and-deletes.md", Heading("Producers that omit nulls");

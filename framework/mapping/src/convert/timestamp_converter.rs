@@ -74,6 +74,25 @@ impl TimestampConverter {
         }
     }
 
+    /// Returns whether the result would differ if the transform computed in another zone than UTC.
+    pub(crate) fn depends_on_zone(&self) -> bool {
+        let has_local_format = self.format.as_ref().is_some_and(|format| !format.has_offset());
+        match self.target {
+            // An instant is read from a local time, or printed as one.
+            TargetType::Timestamp | TargetType::Unix | TargetType::String => has_local_format,
+            // A part of a local time is the same in every zone, but a part of an instant is not.
+            TargetType::Date | TargetType::Time => !has_local_format,
+        }
+    }
+
+    /// Returns how to get a result that follows the mapping's `zone`, if the transform's does not.
+    pub(crate) fn alternative_with_zone(&self) -> &'static str {
+        match self.target {
+            TargetType::Timestamp => "replace it with time_format, which takes the same pattern",
+            _ => "use a timestamp column with time_format or as, or compute the value with sql",
+        }
+    }
+
     /// Returns the type of a new column for the result.
     pub(crate) fn column_type(&self) -> ColumnType {
         match self.target {

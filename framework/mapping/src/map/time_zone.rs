@@ -5,17 +5,16 @@
 //! warning. SQL is judged by the words in it.
 
 use super::mapping::Mapping;
+use super::source::ColumnSource;
+use crate::config::TableMappingSection;
 use crate::dialect::capability::Class;
 use crate::dialect::mode::Mode;
 use crate::table::column::{AcceptedValueKind, Table};
 use crate::table::object::{Computation, TableObject};
-use crate::value::session_zone::{DatabaseZone, SessionZone};
+use crate::value::session_zone::{DatabaseZone, INSTANT_FOR_SYSTEM, SessionZone};
 use crate::value::wall_time::ParsedTimestamp;
 use crate::value::{self, ColumnReadOptions, Zone};
-use oncesink_engine::internal::names;
-
-const UTC_KEEPS_ROWS: &str =
-    "With \"UTC\", rows get the same times as those that the sink has written so far";
+use oncesink_engine::internal::{Decision, names};
 
 /// The way in which a row can get a shifted time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,8 +81,50 @@ fn expression_may_use_zone(sql: &str, is_instant: bool) -> bool {
     mentions(sql, LOCAL_TIMES) || (reads_local_clock(sql) && !is_instant)
 }
 
-fn statement_may_use_zone(sql: &str) -> bool {
+/// Returns whether the result of a user's SQL may depend on the session's zone.
+pub fn statement_may_use_zone(sql: &str) -> bool {
     [CLOCKS, LOCAL_TIMES, CONVERSIONS_AND_CALLS].iter().any(|words| mentions(sql, words))
+}
+
+/// Returns whether a trigger may depend on the zone in another way than by stamping a row with the time.
+fn trigger_may_use_zone(table: &impl Table, name: &str, sql: &str) -> bool {
+    match table.behaviour().triggers.iter().any(|one| one.name == name && one.is_timestamp) {
+        true => mentions(sql, &["date_trunc", "current_date", "curdate", "text"]),
+        false => statement_may_use_zone(sql),
+    }
+}
+
+/// Returns whether a computation matters to a mapping. The values of a copy were computed by its source.
+fn applies(computation: &Computation, section: &TableMappingSection) -> bool {
+    !section.is_copy() || matches!(computation, Computation::Check { .. } | Computation::Trigger { .. })
+}
+
+fn is_zoneless(class: Class) -> bool {
+    matches!(class, Class::WallTime | Class::Date | Class::TimeOfDay)
+}
+
+/// Returns whether the database's zone can cause a stop or a warning for a table. If not, a connector need not
+/// find it out.
+pub fn table_may_use_zone(
+    table: &impl Table,
+    section: &TableMappingSection,
+    computations: &[Computation],
+) -> bool {
+    let may_use_zone = |computation: &Computation| match computation {
+        Computation::Default { sql, is_instant, .. } => expression_may_use_zone(sql, *is_instant),
+        Computation::OnUpdate { .. } => true,
+        Computation::Check { sql, .. } => expression_may_use_zone(sql, false),
+        Computation::Trigger { name, sql } => trigger_may_use_zone(table, name, sql),
+    };
+    let mut expressions = section.columns.values().filter_map(|column| column.value.sql.as_deref());
+
+    let class = |column| table.detail(column).element.or(table.class(column));
+    let may_be_stamped = table.behaviour().fired_triggers(section).any(|trigger| trigger.is_timestamp)
+        && (0..table.columns().len()).filter_map(class).any(is_zoneless);
+
+    may_be_stamped
+        || computations.iter().filter(|one| applies(one, section)).any(may_use_zone)
+        || expressions.any(statement_may_use_zone)
 }
 
 /// Returns whether a time is an instant whose zone differs from UTC, at least for a part of the year.
@@ -117,18 +158,14 @@ impl<T: Table> Mapping<T> {
         })
     }
 
-    /// Returns what the table computes in another zone than for its other clients. The values of a copy were
-    /// computed by its source.
+    /// Returns what the table computes in another zone than for its other clients.
     fn computations(&self) -> impl Iterator<Item = &Computation> {
         let all = self.other_zone().into_iter().flat_map(|(_, computations)| computations);
-        all.filter(|computation| {
-            !self.section.is_copy()
-                || matches!(computation, Computation::Check { .. } | Computation::Trigger { .. })
-        })
+        all.filter(|computation| applies(computation, &self.section))
     }
 
     fn is_zoneless(&self, column: usize) -> bool {
-        matches!(self.converters[column].class, Class::WallTime | Class::Date | Class::TimeOfDay)
+        is_zoneless(self.converters[column].class)
     }
 
     /// Returns the index of a stored column that has a date or a time, but no time zone.
@@ -172,25 +209,21 @@ impl<T: Table> Mapping<T> {
     pub(crate) fn describe_shift(&self, check: ZoneCheck) -> String {
         match check {
             ZoneCheck::Default => {
-                self.describe_clock("a row without a value for it gets its default, which is")
+                self.describe_clock("its default is")
             }
-            ZoneCheck::OnUpdate => self.describe_clock("an update without a value for it sets it to"),
-            ZoneCheck::Parameter => format!(
+            ZoneCheck::OnUpdate => self.describe_clock("an update sets it to"),
+            ZoneCheck::Parameter =>
                 "zone turns this instant into a local time, but the sink's sessions use UTC, which shifts a \
                  TIMESTAMP. Set session_time_zone in the sink's target to the same zone, and remove any conversion \
-                 that corrects the shift. That zone also applies to defaults and triggers. {UTC_KEEPS_ROWS}"
-            ),
+                 that corrects the shift. That zone also applies to defaults and triggers. With \"UTC\", rows get the \
+                 same times as those that the sink has written so far"
+                .to_owned(),
         }
     }
 
     fn describe_clock(&self, cause: &str) -> String {
         let Some((zone, _)) = self.other_zone() else { return String::new() };
-        format!(
-            "{cause} the current time. The sink's sessions use UTC, but the database's time zone is {}, so the time \
-             would be shifted. {}. {UTC_KEEPS_ROWS}",
-            zone.name,
-            zone.advice()
-        )
+        format!("{cause} the current time, and {}. {}", zone.describe(), zone.advice())
     }
 
     /// Returns a message if the table and the options already show that rows would get a shifted time.
@@ -243,23 +276,19 @@ impl<T: Table> Mapping<T> {
                 expression_may_use_zone(sql, false).then(|| format!("constraint {name}"))
             }
             Computation::Trigger { name, sql } => {
-                let triggers = &self.table.behaviour().triggers;
-                let may_use_zone = match triggers.iter().any(|one| one.name == *name && one.is_timestamp) {
-                    true => mentions(sql, &["date_trunc", "current_date", "curdate", "text"]),
-                    false => statement_may_use_zone(sql),
-                };
-                may_use_zone.then(|| format!("trigger {name}"))
+                trigger_may_use_zone(&*self.table, name, sql).then(|| format!("trigger {name}"))
             }
         }
     }
 
     /// Returns a warning if the session's zone differs from the database's, or cannot express every instant.
     pub(crate) fn time_zone_warning(&self) -> Option<String> {
-        if let Some((column, zone)) = self.column_with_repeated_times() {
+        if let Some((column, zone)) = self.column_with_repeated_times().filter(|(_, zone)| !zone.is_system())
+        {
             return Some(format!(
                 "column {column} receives instants as local times of {}, so a record is bad if it has a value \
-                 for it in the hour that repeats when the clocks go back. To avoid that, set \
-                 session_time_zone to an offset, or use a column type without a time zone",
+                 for it in the hour that repeats when the clocks go back. To avoid that, use a column type without \
+                 a time zone, or set session_time_zone = \"UTC\" if no default or trigger needs local time",
                 zone.name()
             ));
         }
@@ -275,27 +304,50 @@ impl<T: Table> Mapping<T> {
 
         (!affected.is_empty()).then(|| {
             format!(
-                "the sink's sessions use UTC, but the database's time zone is {}. That can change the times \
-                 that are computed for {}. {}",
-                zone.name,
+                "{}, which can change the times that are computed for {}. {}",
+                zone.describe(),
                 names::list(&affected),
                 zone.advice()
             )
         })
     }
 
-    /// Refuses `newer` if ignoring a record could change a stored instant. The statement for that record
-    /// assigns each column its own value, which passes through the local time.
+    /// Refuses a mapping whose instants the session's zone cannot keep exact.
     pub(super) fn check_session_zone(&self) -> Result<(), String> {
+        if let Some(column) = (0..self.converters.len()).find(|column| self.sends_instants_to_system(*column))
+        {
+            let name = &self.table.columns()[column].name;
+            let message = format_args!("{name} would get {INSTANT_FOR_SYSTEM}");
+            return Err(Decision::SystemZone.label(message));
+        }
+
+        // The statement for a record that `newer` ignores assigns each column its own value, which passes
+        // through the local time.
         match (&self.section.newer, self.column_with_repeated_times()) {
             (Some(newer), Some((column, zone))) => Err(newer.mistake(&format!(
-                "newer cannot keep the instants in column {}.{column} exact, because local times repeat in \
-                 {}. Set session_time_zone to an offset, or exclude the field of that column",
+                "newer cannot keep the instants in column {}.{column} exact, because local times can repeat in \
+                 {}. Exclude the field of that column, or set session_time_zone = \"UTC\" if no default or \
+                 trigger needs local time",
                 self.table.display(),
                 zone.name()
             ))),
             _ => Ok(()),
         }
+    }
+
+    /// Returns whether the options show that a column gets instants, in a session whose zone is `SYSTEM`. A
+    /// column that is only matched by name may never get a value, so its records are judged instead.
+    fn sends_instants_to_system(&self, column: usize) -> bool {
+        let Some(source) = &self.sources[column] else { return false };
+        let converter = &self.converters[column];
+        let is_listed = self.section.columns.contains_key(&self.table.columns()[column].name);
+
+        let gets_instants = match converter.class {
+            Class::Instant => is_listed || *source == ColumnSource::DeleteMark,
+            Class::WallTime => converter.form.unit().is_some(),
+            _ => false,
+        };
+        gets_instants && self.table.session_zone(column).is_some_and(SessionZone::is_system)
     }
 
     /// Returns a written column whose instants pass through the local time of a zone that changes its clocks.

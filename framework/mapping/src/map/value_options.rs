@@ -1,12 +1,15 @@
 //! Applies the options `round`, `time_format`, `convert_like` and `timestamp_converter` to the converters of a
 //! mapping.
 
+use oncesink_engine::internal::Decision;
+
 use super::mapping::Mapping;
 use super::source::ColumnSource;
 use crate::convert::jdbc::JdbcWriter;
 use crate::convert::options::ValueConversion;
 use crate::dialect::capability::Class;
 use crate::table::column::Table;
+use crate::value::Zone;
 
 impl<T: Table> Mapping<T> {
     /// The sources of the columns must be known.
@@ -71,6 +74,29 @@ impl<T: Table> Mapping<T> {
             // The transform changes a field of the value, and not the key's field of the same name.
             if !matches!(self.sources[index], Some(ColumnSource::KeyColumn { .. })) {
                 converter.timestamp_converter.clone_from(&options.timestamp_converter);
+            }
+        }
+        self.check_ignored_zone()
+    }
+
+    /// Refuses a `timestamp_converter` that would ignore `zone`, unless the mapping imitates a connector.
+    fn check_ignored_zone(&self) -> Result<(), String> {
+        let Some(name) = self.section.zone.as_ref().filter(|_| self.section.convert_like.is_none()) else {
+            return Ok(());
+        };
+
+        for (column, converter) in self.table.columns().iter().zip(&self.converters) {
+            if let Some(transform) =
+                converter.timestamp_converter.as_ref().filter(|one| one.depends_on_zone())
+                && let Some(entry) = self.section.columns.get(&column.name)
+                && Zone::find(name)?.differs_from_utc()
+            {
+                return Err(entry.mistake(&Decision::IgnoredZone.label(format_args!(
+                    "columns.{}: timestamp_converter computes in UTC, and ignores zone = {name:?}. To apply that \
+                     zone, {}. If UTC is meant, set zone = \"UTC\", which also applies to the other columns",
+                    column.name,
+                    transform.alternative_with_zone()
+                ))));
             }
         }
         Ok(())

@@ -1,6 +1,7 @@
 //! The time zone in which a database session computes defaults, triggers and the user's SQL.
 //!
-//! Invariant: the name of a [`SessionZone`] is `UTC`, an IANA name or an offset, so it needs no escaping.
+//! Invariant: the name of a [`SessionZone`] is `UTC`, `SYSTEM`, an IANA name or an offset, so it needs no
+//! escaping.
 
 use jiff::Timestamp;
 use oncesink_engine::Failure;
@@ -11,6 +12,13 @@ use super::{ConversionError, Zone};
 
 /// The names of UTC.
 const UTC: [&str; 7] = ["UTC", "Etc/UTC", "Etc/GMT", "Z", "+00:00", "-00:00", "Coordinated Universal Time"];
+
+/// MySQL's name for the zone of the server's operating system.
+const SYSTEM: &str = "SYSTEM";
+
+/// Describes a value that cannot be sent to a session in that zone, and gives the answers.
+pub(crate) const INSTANT_FOR_SYSTEM: &str = "an instant, for which session_time_zone = \"SYSTEM\" has no known rules \
+    (set it to the IANA name of that zone, which needs the server's time zone tables, or list the field in exclude)";
 
 /// A valid value of the target option `session_time_zone`.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
@@ -26,7 +34,7 @@ impl TryFrom<String> for SessionZone {
     type Error = String;
 
     fn try_from(name: String) -> Result<Self, String> {
-        Self::parse(&name)
+        if name.eq_ignore_ascii_case(SYSTEM) { Ok(Self::system()) } else { Self::parse(&name) }
     }
 }
 
@@ -34,15 +42,18 @@ impl SessionZone {
     /// Reads an IANA name or an offset. The error does not quote the text, which may be part of a URL.
     pub fn parse(name: &str) -> Result<Self, String> {
         let name = if is_utc(name) { "UTC" } else { name };
-        let invalid = || {
-            "the time zone is not known; write a name such as \"Europe/Berlin\", or an offset such as \"+02:00\"".to_owned()
-        };
+        let invalid =
+            || "the time zone is not known; write an IANA name such as \"Europe/Berlin\"".to_owned();
         let zone = Zone::find(name).map_err(|_| invalid())?.rejecting_repeated_times();
         let name = match name.as_bytes() {
             [b'+' | b'-', _, _, b':', _, _] => name,
             _ => zone.rules().iana_name().ok_or_else(invalid)?,
         };
         Ok(Self { name: name.to_owned(), zone })
+    }
+
+    fn system() -> Self {
+        Self { name: SYSTEM.to_owned(), zone: Zone::of_server_system() }
     }
 
     /// Returns the zone that a section names for its store. A relay always uses UTC, so that the text of its
@@ -70,6 +81,11 @@ impl SessionZone {
         self.name == "UTC"
     }
 
+    /// Returns whether this is the zone of the server's operating system, whose rules we do not know.
+    pub fn is_system(&self) -> bool {
+        self.name == SYSTEM
+    }
+
     /// Returns whether the name has the form `+02:00`.
     pub fn is_offset(&self) -> bool {
         self.name.starts_with(['+', '-'])
@@ -79,14 +95,15 @@ impl SessionZone {
         &self.zone
     }
 
-    /// Converts an instant to the local time, both in microseconds. It fails if that time occurs twice.
+    /// Converts an instant to the local time, both in microseconds. It fails if that time occurs twice, or
+    /// is not known.
     pub fn local_time(&self, instant: i64) -> Result<i64, ConversionError> {
         self.zone.wall(instant)
     }
 
-    /// Returns whether the zone's clocks are going to be changed, as they are for daylight saving time.
+    /// Returns whether the zone's clocks may be changed in future, as they are for daylight saving time.
     pub(crate) fn changes_clocks(&self) -> bool {
-        self.zone.rules().following(Timestamp::now()).next().is_some()
+        self.is_system() || self.zone.rules().following(Timestamp::now()).next().is_some()
     }
 
     /// Returns the zone's present offset, such as `+08:00`, unless its clocks are going to be changed.
@@ -117,6 +134,16 @@ fn is_utc(name: &str) -> bool {
     UTC.iter().any(|utc| utc.eq_ignore_ascii_case(name))
 }
 
+/// What the name of a [`DatabaseZone`] stands for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum ZoneSource {
+    Setting,
+    /// The present abbreviation of the zone of the server's operating system.
+    System,
+    /// The zone of Postgres's log, which need not be that of its sessions.
+    Log,
+}
+
 /// The default time zone of a database's other clients, which is not UTC.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -125,6 +152,7 @@ pub struct DatabaseZone {
     pub name: String,
     /// The equivalent value of `session_time_zone`, if it is known.
     pub option: Option<SessionZone>,
+    source: ZoneSource,
 }
 
 impl DatabaseZone {
@@ -132,15 +160,46 @@ impl DatabaseZone {
     /// the option, which is not true of an abbreviation, for example.
     pub fn new(name: String, is_portable: bool) -> Option<Self> {
         let option = SessionZone::parse(&name).ok().filter(|_| is_portable);
-        (!is_utc(&name)).then_some(Self { name, option })
+        (!is_utc(&name)).then_some(Self { name, option, source: ZoneSource::Setting })
     }
 
-    /// Returns the sentence that says how to give a sink this zone.
+    /// Returns the zone of a MySQL server that uses that of its operating system. The server knows only an
+    /// abbreviation for it. London, for example, has GMT in winter.
+    pub fn of_system(abbreviation: String) -> Option<Self> {
+        Some(Self { source: ZoneSource::System, ..Self::new(abbreviation, false)? })
+    }
+
+    /// Marks the zone as a guess from `log_timezone`.
+    #[must_use]
+    pub fn guessed(self) -> Self {
+        Self { source: ZoneSource::Log, ..self }
+    }
+
+    /// Returns whether the database may well have another zone.
+    pub fn is_guess(&self) -> bool {
+        self.source == ZoneSource::Log
+    }
+
+    /// Returns the clause that states the zone.
+    pub fn describe(&self) -> String {
+        match self.is_guess() {
+            true => format!("the database's time zone may be {} (a guess from log_timezone)", self.name),
+            false => format!("the database's time zone is {}", self.name),
+        }
+    }
+
+    /// Returns the sentences that ask which zone a sink should have, and give both answers.
     pub fn advice(&self) -> String {
         let value = match &self.option {
             Some(zone) => format!("= {:?}", zone.name()),
-            None => "to the IANA name or the offset of that zone".to_owned(),
+            None if self.source == ZoneSource::System => {
+                format!("= {SYSTEM:?}, or its IANA name to write TIMESTAMPs")
+            }
+            None => "to its IANA name".to_owned(),
         };
-        format!("Set session_time_zone {value} in the sink's target, or set it to \"UTC\" to keep UTC")
+        format!(
+            "Which time does your application store there? If local time, set target.session_time_zone {value}. If \
+             UTC, as Rails and Prisma do, set \"UTC\", the sink's zone so far"
+        )
     }
 }

@@ -7,8 +7,10 @@
 
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 use oncesink_engine::Reason;
+use oncesink_engine::internal::Decision;
 
 use super::epoch::{self, EpochUnit};
+use super::session_zone::INSTANT_FOR_SYSTEM;
 use super::wall_time::{self, ParsedTimestamp};
 use super::{ColumnReadOptions, ConversionError, string, wrong_type};
 
@@ -20,18 +22,32 @@ pub const DAY: i64 = 86_400 * MICROS;
 #[derive(Clone, Debug, PartialEq)]
 pub struct Zone {
     rules: TimeZone,
-    /// Whether an instant is converted to a local time only if that time identifies it.
-    rejects_repeated_times: bool,
+    rejects: RejectedInstants,
+}
+
+/// The instants that are not converted to a local time, because a database would not convert it back exactly.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum RejectedInstants {
+    None,
+    /// Those whose local time occurs twice.
+    Repeated,
+    /// All of them, because only the database knows the rules.
+    All,
 }
 
 impl Zone {
     fn new(rules: TimeZone) -> Self {
-        Self { rules, rejects_repeated_times: false }
+        Self { rules, rejects: RejectedInstants::None }
     }
 
     /// Returns the same zone for local times that a database converts back to instants.
     pub(super) fn rejecting_repeated_times(self) -> Self {
-        Self { rejects_repeated_times: true, ..self }
+        Self { rejects: RejectedInstants::Repeated, ..self }
+    }
+
+    /// Returns the zone of a database server's operating system, in which no instant has a known local time.
+    pub(super) fn of_server_system() -> Self {
+        Self { rules: TimeZone::unknown(), rejects: RejectedInstants::All }
     }
 
     pub(super) fn rules(&self) -> &TimeZone {
@@ -97,15 +113,19 @@ impl Zone {
 
     /// Converts an instant to the local time in this zone. Both are in microseconds since 1970-01-01.
     pub(crate) fn wall(&self, instant: i64) -> Result<i64, ConversionError> {
+        if self.rejects == RejectedInstants::All {
+            return Err(instant_in_system_zone());
+        }
+
         let time = with_same_rules(instant)?;
         let offset = self.rules.to_offset(time);
-        if self.rejects_repeated_times
+        if self.rejects == RejectedInstants::Repeated
             && self.rules.to_ambiguous_timestamp(offset.to_datetime(time)).is_ambiguous()
         {
             return Err(ConversionError::new(
                 Reason::Inexact,
-                "an instant whose local time occurs twice in the session's time zone (set session_time_zone \
-                 to an offset to write it)",
+                "an instant whose local time occurs twice in the session's time zone (session_time_zone = \
+                 \"UTC\" writes it, but also applies to defaults and triggers)",
             ));
         }
         shifted(instant, offset.seconds())
@@ -318,6 +338,11 @@ fn not_a_time() -> ConversionError {
 
 fn out_of_range() -> ConversionError {
     ConversionError::new(Reason::OutOfRange, "a time out of range")
+}
+
+#[cold]
+fn instant_in_system_zone() -> ConversionError {
+    ConversionError::new(Decision::SystemZone.reason(), Decision::SystemZone.label(INSTANT_FOR_SYSTEM))
 }
 
 fn nonexistent_local_time() -> ConversionError {

@@ -64,6 +64,10 @@ impl TryFrom<String> for TimePattern {
 }
 
 impl TimePattern {
+    pub(crate) fn has_offset(&self) -> bool {
+        self.0.iter().any(|part| matches!(part, PatternPart::Offset(_) | PatternPart::OffsetHours))
+    }
+
     /// Returns the milliseconds since 1970, or `None` if the text does not match.
     pub(crate) fn parse(&self, mut text: &str) -> Option<i64> {
         let (mut numbers, mut offset) = ([1970, 1, 1, 0, 0, 0, 0], 0);

@@ -124,3 +124,31 @@ async fn no_character_of_a_password_is_shown() {
     let output = log_in(&mut fixture, &url, &[("PGPASSFILE", &file), ("RUST_LOG", "sqlx=debug")]).await;
     assert!(output.code == 0 && !output.err.contains(PASSWORD), "{}", output.err);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_login_for_the_time_zone_works_with_every_kind_of_tls() {
+    let mut fixture = SecuredPipeline::new("zone_login", 1).await;
+    let (ca, pipeline) = (fixture.secured.ca().display().to_string(), &mut fixture.pipeline);
+    let default = format!("ALTER TABLE {} ADD made timestamp DEFAULT now()", pipeline.topic);
+    pipeline.schema.execute(&default).await;
+
+    // The server accepts the role only with TLS, its certificate and its password.
+    let with_file = pipeline.url.clone();
+    let without_file = with_file.replace(&format!("sslrootcert={ca}&"), "");
+    for url in [
+        with_file.replace(&ca, "system"),
+        without_file.replace("verify-full", "prefer"),
+        without_file.replace("verify-full", "require").replace("localhost", "127.0.0.1"),
+        without_file.replace("verify-full", "verify-ca").replace("localhost", "127.0.0.1"),
+        without_file,
+        with_file,
+    ] {
+        pipeline.url = format!("{url}&connect_timeout=60");
+        let system = if url.contains("verify") && !url.contains(&ca) { &ca } else { "/dev/null" };
+        let check =
+            pipeline.command(&["check"]).env("SSL_CERT_FILE", system).env("RUST_LOG", "oncesink=debug");
+
+        let output = command_output(check.run(TIMEOUT).await);
+        assert!(output.err.contains("the server announces the time zone"), "{url}: {}", output.err);
+    }
+}

@@ -51,7 +51,8 @@ impl MysqlServer {
         Self::start_with(&[]).await
     }
 
-    /// Starts a server with options as in `my.cnf`, which override the defaults of the tests.
+    /// Starts a server with options as in `my.cnf`, which override the defaults of the tests. As in
+    /// `mysqld_safe`, `timezone` sets the zone of its operating system.
     pub async fn start_with(settings: &[(&str, &str)]) -> Self {
         let settings = settings.iter().map(|(key, value)| ((*key).into(), (*value).into())).collect();
         tokio::task::spawn_blocking(move || Self::launch(settings)).await.expect("starting MySQL")
@@ -252,8 +253,9 @@ impl Instance {
 
         command.args(installed.tuning());
         let tuned = TUNING.iter().map(|(key, value)| format!("--{key}={value}"));
-        let given = self.settings.iter().map(|(key, value)| format!("--{key}={value}"));
-        command.args(tuned.chain(given));
+        let (zones, options): (Vec<_>, Vec<_>) = self.settings.iter().partition(|(key, _)| key == "timezone");
+        command.args(tuned.chain(options.iter().map(|(key, value)| format!("--{key}={value}"))));
+        command.envs(zones.iter().map(|(_, zone)| ("TZ", zone)));
 
         command.stdin(Stdio::null());
         command.stdout(log.try_clone().expect("sharing the server's log")).stderr(log);

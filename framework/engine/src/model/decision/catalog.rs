@@ -270,15 +270,47 @@ decisions! {
         name: "shifted_time",
         scope: MappingOrRecord,
         situation: "The sink's sessions use UTC, and the database or the mapping has another time zone. A \
-            default, a trigger or a SQL parameter would therefore store a shifted time.",
+            default, a trigger or a SQL parameter may therefore store another time than your application does.",
         options: ["session_time_zone"],
         answers: [
-            "Set the target's `session_time_zone` to that zone."
+            "If the application stores local time, set the target's `session_time_zone` to that zone."
                 => "The rows get local times.",
-            "Set it to `\"UTC\"`."
+            "If it stores UTC, as Rails and Prisma do, set the option to `\"UTC\"`."
                 => "The rows get times in UTC. Earlier builds did this.",
         ],
         manual: ANOTHER_TIME_ZONE,
+    }
+
+    SystemZone {
+        name: "system_zone",
+        scope: MappingOrRecord,
+        situation: "With `session_time_zone = \"SYSTEM\"` on MySQL or MariaDB, a `TIMESTAMP` column gets a value, \
+            or a SQL parameter gets an instant. The server does not name the rules of that zone, so the sink \
+            cannot convert it.",
+        options: ["session_time_zone", "exclude"],
+        answers: [
+            "Set `session_time_zone` to the IANA name of the zone, which needs the server's time zone tables."
+                => "The column gets the instant.",
+            "List the field in `exclude`, and remove its entry from `columns`."
+                => "The database fills the column.",
+        ],
+        manual: SYSTEM_TIME_ZONE,
+    }
+
+    IgnoredZone {
+        name: "ignored_zone",
+        scope: Mapping,
+        situation: "A mapping without `convert_like` has a `zone` other than UTC, and a `timestamp_converter` \
+            that would compute in UTC instead. It converts between a local time and an instant, or takes the \
+            date or the time of day of an instant.",
+        options: ["time_format", "zone"],
+        answers: [
+            "Replace `timestamp_converter` with `time_format`."
+                => "A time without an offset is a local time of `zone`. Stored rows keep their values.",
+            "Set `zone = \"UTC\"`."
+                => "Such a time is in UTC, in all columns. A timestamp column without a time zone gets UTC too.",
+        ],
+        manual: DATES_AND_TIMES,
     }
 
     CsvHeader {

@@ -197,8 +197,37 @@ pub(super) fn case(decision: Decision) -> Case {
             sink    target.<<session_time_zone = ".*?">>
             rows    round(extract(epoch FROM made - (now() AT TIME ZONE 'UTC')) / 3600)::int => 9
         "#, r#"
-            sink    target.session_time_zone = <<or set it to ("UTC")>>
+            sink    target.session_time_zone = <<as Rails and Prisma do, set ("UTC")>>
             rows    round(extract(epoch FROM made - (now() AT TIME ZONE 'UTC')) / 3600)::int => 0
+        "#]),
+
+        Decision::SystemZone => (Setting::Mysql, r#"
+            table   id bigint, at timestamp NULL
+            sink    target.session_time_zone = "SYSTEM"
+            record  - {"id":1,"at":"2026-11-30T12:00:00Z"}
+            provoke 4 $RUN
+        "#, &[r#"
+            says    <<set it to the IANA name of that zone>>
+            sink    target.session_time_zone = "Etc/UTC"
+            rows    unix_timestamp(at) => 1796040000
+        "#, r#"
+            mapping <<list the field in (exclude)>> = ["at"]
+            rows    id, at IS NULL => 1|1
+        "#]),
+
+        Decision::IgnoredZone => (Setting::Offline, r#"
+            table   at timestamptz
+            mapping zone = "Europe/Berlin"
+            mapping columns.at.timestamp_converter = { target = "timestamp", format = "dd.MM.yyyy HH:mm" }
+            line    {"value":{"at":"30.11.2026 12:00"}}
+            provoke 2
+        "#, &[r#"
+            mapping columns.at = "value.at"
+            mapping columns.at = { <<replace it with (\w+)>> = "dd.MM.yyyy HH:mm" }
+            prints  {"table":"t","insert":{"at":"2026-11-30T11:00:00Z"}}
+        "#, r#"
+            mapping <<set (zone = "UTC")>>
+            prints  {"table":"t","insert":{"at":"2026-11-30T12:00:00Z"}}
         "#]),
 
         Decision::CsvHeader => (Setting::Offline, r#"
