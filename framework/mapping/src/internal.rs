@@ -2,6 +2,7 @@
 
 pub use crate::config::REFERENCE;
 pub use crate::config::naming::snake_case;
+pub use crate::config::quoting::toml_key;
 pub use crate::config::router::{RegexRouter, ReplacementPart};
 pub use crate::map::expression::ColumnExpression;
 pub use crate::map::text_version;

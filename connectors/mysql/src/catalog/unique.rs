@@ -69,7 +69,7 @@ pub(super) fn unsearchable(table: &Table) -> Vec<String> {
 
 /// Returns the collation under which all different texts are different keys. `utf8mb4_bin` is not, because it
 /// ignores trailing spaces.
-pub(super) fn exact_collation(table: &Table) -> &'static str {
+pub(crate) fn exact_collation(table: &Table) -> &'static str {
     if table.is_mariadb { "utf8mb4_nopad_bin" } else { "utf8mb4_0900_bin" }
 }
 

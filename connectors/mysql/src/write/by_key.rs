@@ -220,7 +220,7 @@ impl<'p> SqlBuilder<'p> {
     }
 
     /// Appends a CASE, without its END, that has one branch for the key of each row.
-    fn case(
+    pub(super) fn case(
         &mut self,
         rows: impl Iterator<Item = StepRow<'p>>,
         mut result: impl FnMut(&mut Self, StepRow<'p>),

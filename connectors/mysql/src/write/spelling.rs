@@ -1,19 +1,20 @@
 //! Makes a change fail if it meets a row whose key is equal only through its collation, as `ab` and `AB` can
-//! be. The source of a copy may have both rows.
+//! be. The mapping chooses the columns in which these may be two keys.
 //!
 //! An upsert compares the spellings itself. Any other change follows a query that does, in the same round
 //! trip.
 
 use oncesink_engine::Failure;
 use oncesink_engine::internal::Decision;
-use oncesink_sql::internal::sink::StepRow;
-use oncesink_sql::plan::Table as _;
+use oncesink_sql::internal::sink::{Operation, StepRow};
+use oncesink_sql::internal::toml_key;
 
-use super::locking_join;
 use super::script::Script;
 use super::sql_builder::{SqlBuilder, name};
+use super::{by_key, locking_join};
 use crate::catalog::{ColumnType, Table, unique};
 use crate::error_numbers::ER_DUP_ENTRY;
+use crate::quote;
 use crate::sink::{Step, TableChanges};
 use crate::store::classify;
 
@@ -21,84 +22,128 @@ use crate::store::classify;
 /// message then quotes.
 pub(super) const MARK: &str = "18446744073709551598";
 
-/// Returns the key columns whose spelling must match, each with its position in the key.
-fn compared_columns(table_changes: &TableChanges) -> impl Iterator<Item = (usize, usize)> {
-    let is_compared = |(_, column): &(usize, usize)| {
-        table_changes.changes.keeps_spellings_apart() && table_changes.table.merges_spellings(*column)
-    };
-    table_changes.key.iter().copied().enumerate().filter(is_compared)
-}
+/// Matches a UUID in lower case, with or without its hyphens and braces.
+const UUID: &str = "'^[{]{0,1}[0-9a-f]{8}(-{0,1}[0-9a-f]{4}){4}[0-9a-f]{8}[}]{0,1}$'";
 
-/// Returns the condition that a column has other bytes than the text `new`, apart from the padding of a CHAR.
+/// The maximum number of keys in a query that has a comparison for each.
+const LISTED_KEYS_MAX: usize = 64;
+
+/// Returns the condition that a column has other bytes than the text `new`. The padding of a CHAR and the case
+/// of a UUID do not count.
 fn differs(table: &Table, column: usize, new: &str) -> String {
     let is_padded = matches!(table.kind(column), Some(ColumnType::Text(text)) if text.fixed);
     let [stored, new] = [&name(table, column), new].map(|text| {
         let text = format!("CONVERT({text} USING utf8mb4)");
-        if is_padded { format!("CAST(RTRIM({text}) AS BINARY)") } else { format!("CAST({text} AS BINARY)") }
+        if is_padded { format!("RTRIM({text})") } else { text }
     });
-    format!("{stored} <> {new}")
+
+    let is_same_uuid = format!(
+        "LOWER({stored}) REGEXP {UUID} AND CAST(LOWER({stored}) AS BINARY) = CAST(LOWER({new}) AS BINARY)"
+    );
+    format!("(CAST({stored} AS BINARY) <> CAST({new} AS BINARY) AND NOT ({is_same_uuid}))")
+}
+
+/// Returns the condition that one of the compared key columns differs. `new` receives the position of a column
+/// in the key and its index in the table, and returns its text.
+fn key_differs(table_changes: &TableChanges, new: impl Fn(usize, usize) -> String) -> String {
+    let key = table_changes.key.iter().copied().enumerate();
+    let compared = key.filter(|(_, column)| table_changes.changes.spelled_columns().contains(column));
+    let differences = compared.map(|(nth, column)| differs(&table_changes.table, column, &new(nth, column)));
+    Vec::from_iter(differences).join(" OR ")
 }
 
 /// Returns a condition for ON DUPLICATE KEY UPDATE, which is true unless it fails.
 pub(super) fn upsert_guard(table_changes: &TableChanges) -> Option<String> {
     let table = &*table_changes.table;
-    let proposed = |column| format!("VALUES({})", name(table, column));
+    let indexes: Vec<Vec<&str>> = match &table_changes.key[..] {
+        _ if table_changes.changes.spelled_columns().is_empty() => return None,
+        // `insert-ignore` without a key finds a row through any index.
+        [] => {
+            let whole = table.unique.iter().filter(|index| index.is_whole());
+            whole.map(|index| index.columns.iter().flatten().map(String::as_str).collect()).collect()
+        }
+        key => vec![table.names(key).collect()],
+    };
 
-    let columns =
-        compared_columns(table_changes).map(|(_, column)| differs(table, column, &proposed(column)));
-    let differences = Some(Vec::from_iter(columns).join(" OR ")).filter(|all| !all.is_empty())?;
+    let mut conditions = Vec::new();
+    for &column in table_changes.changes.spelled_columns() {
+        let differs = differs(table, column, &format!("VALUES({})", name(table, column)));
 
-    // The row may have matched through another index that the user has accepted.
-    let equal =
-        table_changes.key.iter().map(|column| format!("{} = {}", name(table, *column), proposed(*column)));
-    Some(format!("{MARK} + IF(({differences}) AND {}, 1000, 0)", Vec::from_iter(equal).join(" AND ")))
+        // The row may have matched through another index.
+        for index in indexes.iter().filter(|index| index.contains(&&*table.columns[column].name)) {
+            let names = index.iter().map(|name| quote::identifier(name));
+            let equal = Vec::from_iter(names.map(|name| format!("{name} = VALUES({name})")));
+            conditions.push(format!("{differs} AND {}", equal.join(" AND ")));
+        }
+    }
+    (!conditions.is_empty()).then(|| format!("{MARK} + IF({}, 1000, 0)", conditions.join(" OR ")))
 }
 
 impl<'p> Script<'p> {
     /// Adds the queries that lock the rows of a step, and fail if one of them has another spelling.
     pub(super) fn compare_spellings(&mut self, step: &'p Step<'p>) -> Result<(), Failure> {
         let table_changes = step.table_changes;
-        if compared_columns(table_changes).next().is_none() {
+        if !table_changes.key.iter().any(|column| table_changes.changes.spelled_columns().contains(column)) {
             return Ok(());
         }
 
-        let can_join = unique::is_searchable(&table_changes.table, &table_changes.key);
-        let keys_max = if can_join { locking_join::keys_max(table_changes) } else { 1 };
-        let is_mariadb = self.is_mariadb;
-        self.add_unchecked(step, &step.rows, keys_max, &|sql, rows| sql.compare_spellings(rows, is_mariadb))
+        if unique::is_searchable(&table_changes.table, &table_changes.key) {
+            let (keys_max, is_mariadb) = (locking_join::keys_max(table_changes), self.is_mariadb);
+            return self.add_unchecked(step, &step.rows, keys_max, &|sql, rows| {
+                sql.compare_joined_spellings(rows, is_mariadb)
+            });
+        }
+
+        // The key of `mode = "replace"` has no unique index.
+        let keys_max = self.keys_max(table_changes, Operation::Delete).min(LISTED_KEYS_MAX);
+        self.add_unchecked(step, &step.rows, keys_max, &SqlBuilder::compare_listed_spellings)
     }
 }
 
 impl<'p> SqlBuilder<'p> {
-    fn compare_spellings(&mut self, rows: &[StepRow<'p>], is_mariadb: bool) {
+    fn compare_joined_spellings(&mut self, rows: &[StepRow<'p>], is_mariadb: bool) {
         let table_changes = self.table_changes;
 
         self.select_locked(rows, is_mariadb, |is_joined| {
-            let differences = compared_columns(table_changes).map(|(nth, column)| {
-                let new = match is_joined {
-                    true => format!("UNHEX({})", locking_join::field(nth)),
-                    false => format!("X'{}'", hex::encode(rows[0].cell(column).unwrap_or_default())),
-                };
-                differs(&table_changes.table, column, &new)
+            let differs = key_differs(table_changes, |nth, column| match is_joined {
+                true => format!("UNHEX({})", locking_join::field(nth)),
+                false => literal(rows[0], column),
             });
-            format!("MAX({MARK} + IF({}, 1000, 0))", Vec::from_iter(differences).join(" OR "))
+            format!("MAX({MARK} + IF({differs}, 1000, 0))")
         });
     }
+
+    fn compare_listed_spellings(&mut self, rows: &[StepRow<'p>]) {
+        let table_changes = self.table_changes;
+
+        write!(self, "SELECT MAX({MARK} + IF(");
+        self.case(rows.iter().copied(), |sql, row| {
+            sql.push(&key_differs(table_changes, |_, column| literal(row, column)))
+        });
+        write!(self, " END, 1000, 0)) FROM {}", by_key::table_for(table_changes, rows));
+        self.filter(rows, None);
+        self.push(" FOR UPDATE");
+    }
+}
+
+fn literal(row: StepRow<'_>, column: usize) -> String {
+    format!("X'{}'", hex::encode(row.cell(column).unwrap_or_default()))
 }
 
 /// Returns the failure for an error that quotes [`MARK`].
 pub(super) fn failure(table_changes: &TableChanges) -> Failure {
     let table = &*table_changes.table;
-    let columns =
-        Vec::from_iter(compared_columns(table_changes).map(|(_, column)| &*table.columns[column].name));
-    let collation = if table.is_mariadb { "utf8mb4_nopad_bin" } else { "utf8mb4_0900_bin" };
+    let columns = Vec::from_iter(table.names(table_changes.changes.spelled_columns()));
+    let entries = Vec::from_iter(columns.iter().map(|name| format!("columns.{}", toml_key(name))));
 
     let mut failure = classify::classify_error(ER_DUP_ENTRY, "23000", "");
     failure.message = format!(
-        "the table has a row whose key differs only in case, accents or trailing spaces, and the source may \
-         have both rows. Give the key column {} the collation {collation}, which rebuilds the table. If the \
-         source is MySQL and its events are flattened, set add.fields=source.connector there instead",
-        columns.join(", ")
+        "the table has a row whose key differs only in case, accents or trailing spaces. If these are two \
+         keys, give the key column {} the collation {}, which rebuilds the table. If they are one key, as \
+         e-mail addresses are, set round = true in {}",
+        columns.join(", "),
+        unique::exact_collation(table),
+        entries.join(", ")
     );
     Decision::KeySpelling.blame_failure(&mut failure);
     if let Some(data) = &mut failure.data {

@@ -9,6 +9,8 @@ use oncesink_test_support::tls::Authority;
 use crate::fixture::{Fixture, failure, keyed};
 
 const BY_KEY: &str = r#"{"table":{"mode":"upsert","key":["id"],"delete":"tombstone"}}"#;
+const MERGING: &str =
+    r#"{"table":{"mode":"upsert","key":["id"],"delete":"tombstone","columns":{"id":{"round":true}}}}"#;
 
 /// Writes the records, returns the column `n` of the resulting rows, and empties the table.
 async fn rows_after(fixture: &Fixture, config: &str, records: &[(&str, Option<&str>)]) -> Vec<String> {
@@ -38,13 +40,13 @@ async fn key_equality_follows_the_collation_and_not_its_weights_on_mysql() {
             Fixture::new("equal", &format!("CREATE TABLE t (id {sql_type} PRIMARY KEY, n int)")).await;
         let (old, new) = (Some(r#"{"n":3}"#), Some(r#"{"n":4}"#));
         for (first, second) in [(one, other), (other, one)] {
-            let rows = rows_after(&fixture, BY_KEY, &[(first, old), (second, new)]).await;
+            let rows = rows_after(&fixture, MERGING, &[(first, old), (second, new)]).await;
             assert_eq!(
                 rows,
                 if is_same_key { vec!["4"] } else { vec!["3", "4"] },
                 "{sql_type} {first:.9} {second:.9}"
             );
-            let rows = rows_after(&fixture, BY_KEY, &[(first, old), (second, None)]).await;
+            let rows = rows_after(&fixture, MERGING, &[(first, old), (second, None)]).await;
             assert_eq!(
                 rows,
                 if is_same_key { vec![] } else { vec!["3"] },
@@ -59,7 +61,8 @@ async fn composite_text_keys_are_equal_only_if_every_part_is_on_mysql() {
     let sql = "CREATE TABLE t (a varchar(30) COLLATE utf8mb4_unicode_ci, k int, b varchar(30) CHARACTER SET latin1 COLLATE latin1_german2_ci,
         n int, PRIMARY KEY (a, k, b))";
     let fixture = Fixture::new("several", sql).await;
-    let config = r#"{"table":{"mode":"upsert","key":["a","k","b"],"delete":"tombstone"}}"#;
+    let config = r#"{"table":{"mode":"upsert","key":["a","k","b"],"delete":"tombstone",
+        "columns":{"a":{"round":true},"b":{"round":true}}}}"#;
     let (old, new) = (Some(r#"{"n":3}"#), Some(r#"{"n":4}"#));
     let one = r#"{"a":"straße","k":1,"b":"ä"}"#;
 

@@ -57,7 +57,6 @@ sections! {
     COPYING_A_TABLE_AGAIN: "guides/copying-a-database.md", Heading("Copying a table again");
     CHANGING_THE_SCHEMA: "guides/copying-a-database.md", Heading("Changing the schema");
     OBJECTS_THAT_SPOIL_A_COPY: "guides/copying-a-database.md", Heading("Objects that spoil a copy");
-    COPY_IN_MYSQL: "guides/copying-a-database.md", Heading("A copy in MySQL or SQLite");
     MYSQL_SOURCE: "guides/copying-a-database.md", Heading("A MySQL source");
     HEADER_LINES: "guides/csv-and-text.md", Heading("Header lines");
     EVENTS_WITHOUT_A_SCHEMA: "guides/debezium.md", Heading("JSON events without a schema");

@@ -121,8 +121,8 @@ pub struct Changes {
     pub(crate) search: Option<RowSearch>,
     /// Whether some record of the batch has an [inferred](crate::route::step::StepKind) delete.
     pub(crate) has_inferred_delete: bool,
-    /// See [`Changes::keeps_spellings_apart`].
-    pub(crate) keeps_spellings_apart: bool,
+    /// See [`Changes::spelled_columns`].
+    pub(crate) spelled_columns: Vec<usize>,
     /// A number that the changes of one stage share.
     pub(crate) stage: usize,
     /// Whether these changes are the first of their keys in the stage.
@@ -182,7 +182,7 @@ impl Changes {
             lookup: None,
             search: None,
             has_inferred_delete: false,
-            keeps_spellings_apart: false,
+            spelled_columns: Vec::new(),
             stage: 0,
             is_first_pass: true,
             record: None,
@@ -273,7 +273,7 @@ impl Changes {
             all_rows: self.all_rows.extract_if(.., is_delete).collect(),
             write_order: self.write_order,
             stage: self.stage,
-            keeps_spellings_apart: self.keeps_spellings_apart,
+            spelled_columns: self.spelled_columns.clone(),
             truncate: self.truncate.take(),
             before: std::mem::take(&mut self.before),
             merge: self.merge.clone(),
@@ -295,10 +295,10 @@ impl Changes {
         &self.merge
     }
 
-    /// Returns whether a change is bad if it meets a row whose key is equal only through its collation.
+    /// Returns the columns in which a change must not meet a row that is equal only through its collation.
     #[doc(hidden)]
-    pub fn keeps_spellings_apart(&self) -> bool {
-        self.keeps_spellings_apart
+    pub fn spelled_columns(&self) -> &[usize] {
+        &self.spelled_columns
     }
 
     /// Returns whether every record of the batch has at most one row, and the rows of each group are in

@@ -205,27 +205,27 @@ impl KeyFolder {
         self.by_key.has(key)
     }
 
-    /// Returns the row that this fold writes for a key.
-    pub(crate) fn written_row(&self, key: &[u8]) -> Option<RowPosition> {
-        Some(self.by_key.get(key)?.write?.row)
-    }
-
     /// Returns the columns for which a delete has cells.
     pub(crate) fn delete_columns(&self) -> &[usize] {
         &self.deletes.columns
     }
 
     /// Folds a written row into the change of its key. The fold keeps only the position of the row, whose
-    /// encoded cells are in `groups`.
+    /// encoded cells are in `groups`. See [`Changes::spelled_columns`] for `spelled`.
     pub(crate) fn put<T: Table>(
         &mut self,
         input: &FoldInput<'_, '_, T>,
         row: RowPosition,
         if_missing: MissingRowAction,
         groups: &RowGroups,
+        spelled: &[usize],
         counts: &mut [Counts],
     ) -> FoldOutcome {
         let change = self.by_key.entry(input.key);
+        if change.has_other_spelling(groups, spelled, |column| groups.cell(row, column)) {
+            return FoldOutcome::NeedsNextPass;
+        }
+
         let write = PendingWrite { row, if_missing, counted: input.counted };
         // Nothing is merged in a table whose triggers may need to see each record.
         let may_merge = input.rules.may_merge_rows;
@@ -257,6 +257,8 @@ impl KeyFolder {
         &mut self,
         input: &FoldInput<'_, '_, T>,
         cells: &[Option<Vec<u8>>],
+        groups: &RowGroups,
+        spelled: &[usize],
         counts: &mut [Counts],
     ) -> FoldOutcome {
         if !input.rules.may_merge_rows && self.has(input.key) {
@@ -264,7 +266,8 @@ impl KeyFolder {
         }
 
         let change = self.by_key.entry(input.key);
-        if !change.can_absorb_delete(input) {
+        let cell = |column| cells[self.deletes.columns.binary_search(&column).ok()?].as_deref();
+        if !change.can_absorb_delete(input) || change.has_other_spelling(groups, spelled, cell) {
             return FoldOutcome::NeedsNextPass;
         }
 
@@ -331,6 +334,22 @@ impl NetChangeExtras {
 }
 
 impl NetChange {
+    /// Returns whether the key is written in another spelling than `cell` gives for a step. Merging the two
+    /// would hide that from the database.
+    #[inline]
+    fn has_other_spelling<'c>(
+        &self,
+        groups: &'c RowGroups,
+        spelled: &[usize],
+        cell: impl Fn(usize) -> Option<&'c [u8]>,
+    ) -> bool {
+        spelled.iter().any(|column| {
+            let unmerged = || Some(self.extras.as_ref()?.unmerged_rows.last()?.0);
+            let written = self.write.map(|write| write.row).or_else(unmerged);
+            written.is_some_and(|row| groups.cell(row, *column) != cell(*column))
+        })
+    }
+
     /// Takes the write of a key that has none, because the key is new or its last change was a delete.
     #[inline]
     fn begin_write<T: Table>(&mut self, write: PendingWrite, input: &FoldInput<'_, '_, T>) -> FoldOutcome {

@@ -387,13 +387,10 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         self.equal_keys.replace(target, key);
 
         let input = pending.fold_input(key, &target_stage.rules, choice);
-        let has_other_spelling = pass.has_other_spelling(key, |column| pass.groups.cell(encoded, column));
-        let outcome = match &mut pass.fold {
-            Some(fold) if !has_other_spelling => {
-                fold.put(&input, encoded, missing_row_action(step, row), &pass.groups, &mut self.counts)
-            }
-            _ => FoldOutcome::NeedsNextPass,
-        };
+        let outcome = pass.fold.as_mut().map_or(FoldOutcome::NeedsNextPass, |fold| {
+            let if_missing = missing_row_action(step, row);
+            fold.put(&input, encoded, if_missing, &pass.groups, pass.spelled_columns, &mut self.counts)
+        });
 
         match outcome {
             FoldOutcome::Accepted => Ok(()),
@@ -423,7 +420,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         let PendingStep { step, row, target, from, .. } = *pending;
         let target_stage = self.current.open_pass(pending, choice.index);
         let pass = &mut target_stage.passes[choice.index];
-        let Some(fold) = &pass.fold else {
+        let Some(fold) = &mut pass.fold else {
             pass.note_source(from);
             return Ok(());
         };
@@ -434,14 +431,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
         let cells = cells.collect::<Result<Vec<_>, _>>()?;
 
         let input = pending.fold_input(&key, &target_stage.rules, choice);
-        let cell = |column| cells[fold.delete_columns().binary_search(&column).ok()?].as_deref();
-        let has_other_spelling = pass.has_other_spelling(&key, cell);
-        let outcome = match &mut pass.fold {
-            Some(fold) if !has_other_spelling => fold.delete(&input, &cells, &mut self.counts),
-            _ => FoldOutcome::NeedsNextPass,
-        };
-
-        match outcome {
+        match fold.delete(&input, &cells, &pass.groups, pass.spelled_columns, &mut self.counts) {
             FoldOutcome::Accepted => Ok(()),
             refusal => {
                 let next = choice.next(refusal);

@@ -8,7 +8,7 @@ pub fn toml_string(text: &str) -> String {
 }
 
 /// Quotes a name if it cannot be a bare key of TOML.
-pub(crate) fn toml_key(name: &str) -> String {
+pub fn toml_key(name: &str) -> String {
     if name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
         name.to_owned()
     } else {

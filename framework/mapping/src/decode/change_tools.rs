@@ -1,9 +1,10 @@
 //! Recognizes the change events of tools that write plain JSON.
 //!
-//! This only selects notes and warnings, and exempts an envelope from the search for unread fields. It never
-//! decides which rows a record has.
+//! This selects notes and warnings, and exempts an event from the search for unread fields and from the
+//! comparison of spellings. It never decides which rows a record has.
 
 use super::debezium::has_event_objects;
+use super::document::Document;
 use super::json;
 use super::object::Object;
 
@@ -19,15 +20,23 @@ pub(crate) fn change_tool(value: &str) -> Option<&'static str> {
     tool(|name| json::member(&fields, name))
 }
 
+/// Returns whether a value is the envelope of a tool that reads MySQL's binary log.
+pub(crate) fn is_from_binlog(value: &Document<'_>) -> bool {
+    binlog_tool(|name| matches!(value.field(name), Ok(Some(_)))).is_some()
+}
+
+/// `has` returns whether the value has a top-level field.
+fn binlog_tool(has: impl Fn(&str) -> bool) -> Option<&'static str> {
+    if !["database", "table", "type"].into_iter().all(&has) {
+        return None;
+    }
+    if has("isDdl") { Some("Canal") } else { (has("ts") && has("data")).then_some("Maxwell") }
+}
+
 /// `field` returns the JSON of a top-level field.
 fn tool<'b>(field: impl Fn(&str) -> Option<&'b str>) -> Option<&'static str> {
-    let has_all = |names: &[&str]| names.iter().all(|name| field(name).is_some());
-
-    if has_all(&["database", "table", "type", "isDdl"]) {
-        return Some("Canal");
-    }
-    if has_all(&["database", "table", "type", "ts", "data"]) {
-        return Some("Maxwell");
+    if let Some(name) = binlog_tool(|name| field(name).is_some()) {
+        return Some(name);
     }
 
     let metadata = field("metadata")?;

@@ -89,6 +89,8 @@ pub struct Mapping<T> {
     pub(crate) exact_columns: Vec<usize>,
     /// The sets of columns that identify a row and include one of `exact_columns` that holds times.
     pub(crate) keys_with_times: Vec<Vec<usize>>,
+    /// The text columns of a key in which a record must not meet a row with another spelling.
+    pub(crate) spelled_columns: Vec<usize>,
     /// The columns that have the option `labels`.
     pub(crate) labelled_columns: Vec<usize>,
     /// The parameters without a type that receive CSV values, and whose SQL can tell a text from a number.
@@ -214,6 +216,7 @@ impl<T: Table> Mapping<T> {
             mapping.outer_projection.add(&["old".to_owned()]);
         }
         mapping.choose_exact_columns();
+        mapping.choose_spelled_columns();
         mapping.choose_labelled_columns();
         mapping.choose_nullable_cells();
         mapping.choose_overwriting_columns();
@@ -280,6 +283,7 @@ impl<T: Table> Mapping<T> {
             guessed_columns: Vec::new(),
             doubles: Vec::new(),
             exact_columns: Vec::new(),
+            spelled_columns: Vec::new(),
             keys_with_times: Vec::new(),
             labelled_columns: Vec::new(),
             untyped_operands: Vec::new(),

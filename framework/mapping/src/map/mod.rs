@@ -29,6 +29,7 @@ pub(crate) mod row_fields;
 pub(crate) mod search_triggers;
 mod snapshot;
 pub(crate) mod source;
+mod spellings;
 mod surroundings;
 pub mod text_version;
 pub(crate) mod time_zone;

@@ -1,12 +1,7 @@
 //! [`Surroundings`], the facts about a mapping that neither its options nor the definition of its table show.
 
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicBool, Ordering};
-
-use super::mapping::Mapping;
-use crate::decode::debezium::{SourceDatabase, source_database};
-use crate::decode::document::Document;
-use crate::table::column::Table;
+use std::sync::atomic::AtomicBool;
 
 /// The facts that decide whether a delete may be [inferred](crate::route::step::StepKind). They can become
 /// known after the sink was opened, and are forgotten only when it is opened again.
@@ -21,7 +16,7 @@ pub(crate) struct Surroundings {
     /// The statement without which the account may not see such a foreign key.
     pub(crate) grant_for_foreign_keys: OnceLock<String>,
     /// Whether the latest change event that was examined came from MySQL or MariaDB.
-    has_mysql_source: AtomicBool,
+    pub(super) has_mysql_source: AtomicBool,
 }
 
 impl Surroundings {
@@ -33,23 +28,5 @@ impl Surroundings {
     pub(crate) fn has_obstacle(&self) -> bool {
         self.other_topic.get().or(self.delete_action.get()).or(self.grant_for_foreign_keys.get()).is_some()
             || self.several_partitions.get().is_some()
-    }
-}
-
-impl<T: Table> Mapping<T> {
-    /// Returns whether the source of a change event may keep keys apart that the table considers equal. Only
-    /// the collations of MySQL merge keys, so a source of that kind is assumed to have the same ones.
-    pub(crate) fn must_keep_spellings_apart(&self, event: Option<&Document<'_>>) -> bool {
-        if !self.section.is_copy() || !self.key.iter().any(|column| self.table.merges_spellings(*column)) {
-            return false;
-        }
-
-        // A tombstone does not name its source.
-        let has_mysql_source = &self.surroundings.has_mysql_source;
-        let Some(event) = event else { return !has_mysql_source.load(Ordering::Relaxed) };
-
-        let is_from_mysql = source_database(event) == Some(SourceDatabase::Mysql);
-        has_mysql_source.store(is_from_mysql, Ordering::Relaxed);
-        !is_from_mysql
     }
 }

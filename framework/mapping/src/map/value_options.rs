@@ -24,6 +24,7 @@ impl<T: Table> Mapping<T> {
             };
 
         for (index, column) in self.table.columns().iter().enumerate() {
+            let is_text_key = self.converters[index].class == Class::Text && self.finds_rows_by(index);
             let (converter, name) = (&mut self.converters[index], &column.name);
             converter.jdbc = jdbc;
             converter.rounds = self.section.rounds && converter.can_round();
@@ -31,9 +32,13 @@ impl<T: Table> Mapping<T> {
 
             let Some(entry) = self.section.columns.get(name) else { continue };
             let options = &entry.value;
-            if options.round == Some(true) && !converter.can_round() && !converter.has_seconds() {
+            if options.round == Some(true)
+                && !converter.can_round()
+                && !converter.has_seconds()
+                && !is_text_key
+            {
                 return Err(entry.mistake(&format!(
-                    "columns.{name}: round needs a numeric, time or timestamp column, but {}.{name} is {}; remove this option",
+                    "columns.{name}: round needs a numeric, time or timestamp column, or a text key, but {}.{name} is {}; remove this option",
                     self.table.display(),
                     column.type_name
                 )));

@@ -192,7 +192,8 @@ async fn the_verdict_names_unread_records_and_stopped_partitions() {
 async fn mysql_keys_are_equal_by_their_collation_and_text_defaults_are_constant() {
     let table =
         "CREATE TABLE t (id varchar(9) COLLATE utf8mb4_general_ci PRIMARY KEY, status text DEFAULT ('new'))";
-    let pipeline = pipeline::<Mysql>(1, table, UPSERT).await;
+    let mapping = "table = { table = 't', mode = 'upsert', delete = 'tombstone', columns.id.round = true }";
+    let pipeline = pipeline::<Mysql>(1, table, mapping).await;
     let record = |id: &str, value: &str| Record::to(0).key(id).value(value);
     load(&pipeline, [record("a", "{}"), record("A", r#"{"status":"old"}"#), record("e", "{}")]).await;
     verify(&pipeline, EQUAL).await;

@@ -82,6 +82,9 @@ const KEYS: &[(&str, [&str; 4], i64)] = &[
     ("inet6", [r#""::1""#, r#""0:0:0:0:0:0:0:1""#, r#""::2""#, r#""2001:DB8::""#], 3),
 ];
 
+const MERGING: &str =
+    r#"{"table":{"mode":"upsert","key":["id"],"delete":"tombstone","columns":{"id":{"round":true}}}}"#;
+
 fn reading(sql_type: &str) -> &'static str {
     match sql_type {
         _ if sql_type.contains("binary") => r#","columns":{"id":{"as":"hex"}}"#,
@@ -136,8 +139,7 @@ async fn changes_to_different_spellings_of_a_key_keep_their_order_on_mysql() {
             "CREATE TABLE t (id varchar(20) COLLATE utf8mb4_general_ci PRIMARY KEY, n int, m int)",
         )
         .await;
-        let by_key = r#"{"table":{"mode":"upsert","key":["id"],"delete":"tombstone"}}"#;
-        let sink = fixture.open(by_key, &["t"]).await.unwrap();
+        let sink = fixture.open(MERGING, &["t"]).await.unwrap();
         let rows = "SELECT concat_ws(':', n, m) FROM t";
         let (put, again) = (Some(r#"{"n":1,"m":1}"#), Some(r#"{"n":2}"#));
         for (records, expected) in [
@@ -150,7 +152,7 @@ async fn changes_to_different_spellings_of_a_key_keep_their_order_on_mysql() {
             fixture.write(&sink, &mut keyed(&records)).await.unwrap();
             assert_eq!(fixture.rows(rows).await, expected, "{records:?}");
         }
-        let ignoring = r#"{"table":{"mode":"insert-ignore","key":["id"]}}"#;
+        let ignoring = r#"{"table":{"mode":"insert-ignore","key":["id"],"columns":{"id":{"round":true}}}}"#;
         let sink = fixture.open(ignoring, &["t"]).await.unwrap();
         fixture.write(&sink, &mut keyed(&[(one, put), (other, again)])).await.unwrap();
         assert_eq!(fixture.rows(rows).await, ["1:1"]);
@@ -172,8 +174,7 @@ async fn trailing_spaces_and_ignorable_characters_do_not_change_a_padded_key_on_
         }
         let sql = format!("CREATE TABLE t (id varchar(20) COLLATE {collation} PRIMARY KEY, n int)");
         fixture.database.execute(&sql).await;
-        let by_key = r#"{"table":{"mode":"upsert","key":["id"],"delete":"tombstone"}}"#;
-        let sink = fixture.open(by_key, &["t"]).await.unwrap();
+        let sink = fixture.open(MERGING, &["t"]).await.unwrap();
         let (first, second) = (Some(r#"{"n":1}"#), Some(r#"{"n":2}"#));
         for (records, expected) in [
             (vec![(one, first), (other, second)], vec!["2"]),
@@ -267,7 +268,7 @@ async fn key_columns_may_be_listed_in_any_order_on_mysql() {
         let config = format!(r#"{{"table":{{"mode":"upsert","key":{key},"delete":"tombstone"}}}}"#);
         let sink = fixture.open(&config, &["t"]).await.unwrap();
         let gone: i32 = fixture.database.value("SELECT min(a) FROM t").await;
-        let record = format!(r#"{{"b":"X","c":2,"a":{gone}}}"#);
+        let record = format!(r#"{{"b":"x","c":2,"a":{gone}}}"#);
         let other = format!(r#"{{"b":"x","c":1,"a":{gone}}}"#);
         fixture
             .write(&sink, &mut keyed(&[(&record, None), (&other, Some("{\"n\":1}")), (&other, None)]))

@@ -502,16 +502,19 @@ decisions! {
     KeySpelling {
         name: "key_spelling",
         scope: Record,
-        situation: "A copy in MySQL or MariaDB has a row whose key differs from that of an event only in \
-            case, accents or trailing spaces.",
-        options: [],
+        situation: "A table in MySQL or MariaDB has a row whose key differs from that of a record only in \
+            case, accents or trailing spaces, as `cus_aB3x` and `cus_Ab3X` do. This applies to a column that \
+            comes from the record key, and to every key column of a copy. Two spellings of a UUID are one \
+            key. So are those of events from MySQL, which come from Maxwell or Canal, or name it in \
+            Debezium's `source.connector`.",
+        options: ["round"],
         answers: [
-            "Give the key column a binary collation."
-                => "Each spelling has its own row.",
-            "If the source is MySQL, add `source.connector` to `add.fields` there."
-                => "Events with that field change the row of either spelling.",
+            "If they are two keys, give the key column a binary collation."
+                => "Each spelling has its own row. Rows that were merged before stay merged.",
+            "If they are one key, as e-mail addresses are, set the column's `round = true`."
+                => "A record changes the row of any spelling, which keeps its first one.",
         ],
-        manual: COPY_IN_MYSQL,
+        manual: KEY_COLUMNS,
     }
 
     // Deletes

@@ -61,8 +61,10 @@ impl<'m, T: Table> TargetStage<'m, T> {
         }
 
         let pass = &mut self.passes[index];
-        if pass.examined_part.replace(pending.from.part) != Some(pending.from.part) {
-            pass.keeps_spellings_apart |= pending.mapping.must_keep_spellings_apart(pending.step.input.value);
+        if pass.examined_part.replace(pending.from.part) != Some(pending.from.part)
+            && pending.mapping.must_keep_spellings_apart(pending.step.input.value)
+        {
+            pass.spelled_columns = &pending.mapping.spelled_columns;
         }
 
         self.has_deletes |= pending.removes_rows;
@@ -161,9 +163,9 @@ pub(super) struct Pass<'m, T> {
     truncate: Option<(RecordPosition, ChangeSequence)>,
     /// Whether the rows are snapshot events, for which the version column is written like any other.
     clears_versions: bool,
-    /// See [`Changes::keeps_spellings_apart`].
-    keeps_spellings_apart: bool,
-    /// The last batch part for which that was decided. The events of a partition have one source.
+    /// See [`Changes::spelled_columns`].
+    pub(super) spelled_columns: &'m [usize],
+    /// The last batch part for which those were decided. The events of a partition have one source.
     examined_part: Option<usize>,
 }
 
@@ -177,24 +179,9 @@ impl<'m, T: Table> Pass<'m, T> {
             sources: Vec::new(),
             truncate: None,
             clears_versions,
-            keeps_spellings_apart: false,
+            spelled_columns: &[],
             examined_part: None,
         }
-    }
-
-    /// Returns whether the pass writes an equal key in another spelling than `cell` gives for a step. Merging
-    /// the two would hide that from the database.
-    #[inline]
-    pub(super) fn has_other_spelling<'c>(
-        &'c self,
-        key: &[u8],
-        cell: impl Fn(usize) -> Option<&'c [u8]>,
-    ) -> bool {
-        let fold = self.fold.as_ref().filter(|_| self.keeps_spellings_apart);
-        let earlier = fold.and_then(|fold| fold.written_row(key));
-        earlier.is_some_and(|row| {
-            self.mapping.key.iter().any(|column| self.groups.cell(row, *column) != cell(*column))
-        })
     }
 
     /// Makes the pass begin with a truncation, which this record asks for.
@@ -242,7 +229,7 @@ impl<'m, T: Table> Pass<'m, T> {
             first_row_wins,
             is_statement,
             has_harmless_triggers,
-            keeps_spellings_apart: self.keeps_spellings_apart,
+            spelled_columns: self.spelled_columns.to_vec(),
             ..changes
         }
     }

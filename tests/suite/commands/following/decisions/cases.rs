@@ -395,17 +395,16 @@ pub(super) fn case(decision: Decision) -> Case {
 
         Decision::KeySpelling => (Setting::Mysql, r#"
             table   k varchar(9) COLLATE utf8mb4_general_ci PRIMARY KEY, n bigint
-            mapping format = "debezium"
-            record  {"k":"ab"} {"k":"ab","n":1,"__op":"c"}
-            record  {"k":"AB"} {"k":"AB","n":2,"__op":"c"}
+            mapping mode = "upsert"; delete = "tombstone"
+            record  {"k":"ab"} {"n":1}
+            record  {"k":"AB"} {"n":2}
             provoke 4 $RUN
         "#, &[r#"
             sql     ALTER TABLE $T MODIFY k varchar(9) COLLATE <<the collation (\w+)>>
             rows    n => 1; 2
         "#, r#"
-            run     <<oncesink skip .*>>
-            record  {"k":"AB"} {"k":"AB","n":3,"__op":"u","__source_<<add.fields=source.(\w+)>>":"mysql"}
-            rows    n => 3
+            mapping <<round = true in (columns\.\w+)>>.<<round = true>>
+            rows    k, n => ab|2
         "#]),
 
         Decision::Tombstone => (Setting::Offline, r#"

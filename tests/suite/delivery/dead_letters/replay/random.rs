@@ -105,6 +105,8 @@ impl<P: TestDatabase> History<P> {
             options.extend((mapping != Versions).then_some("delete_when = { 'value.op' = 'removed' }"));
         }
 
+        options.push("columns.id.round = true");
+
         let columns = "id varchar(30) PRIMARY KEY, v bigint, version bigint, gone boolean, dropped bigint";
         let lines = format!("table = {{ {} }}", options.join(", "));
         Self {
