@@ -39,6 +39,8 @@ pub struct EncodedBatch {
     pub(crate) truncates: Vec<(Arc<Table>, RecordPosition)>,
     /// Whether a statement can fail because the server cannot parse the text of a value.
     pub(crate) may_fail_to_parse: bool,
+    /// Whether some rows may exist already, and would then have to be found in the heirs of their table.
+    pub(crate) has_upserts: bool,
     pub(crate) summary: BatchSummary<Table>,
 }
 
@@ -101,6 +103,7 @@ impl EncodedBatch {
             parameter_types: parameter_types::used_by(&runs),
             truncates: truncates.collect(),
             may_fail_to_parse: attempt != Attempt::Last && runs.iter().any(parsing::has_parsed_values),
+            has_upserts: steps.iter().any(statement::is_upsert),
             summary: changes.summary(),
         };
 

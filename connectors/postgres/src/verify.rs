@@ -202,6 +202,7 @@ impl VerifiableDatabase for Postgres {
         table.omissions = omissions(tx, &[table.oid]).await?.remove(&table.oid).unwrap_or_default();
         table.types[notes] = TypeCatalog::read(tx, &[TEXT]).await?.resolve(TEXT.0, -1);
         (table.row_security, table.has_children, table.has_always_identity) = (false, false, false);
+        table.heir_keys.clear();
         table.rejects_row_locks = Default::default();
         Ok(table)
     }

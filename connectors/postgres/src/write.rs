@@ -200,7 +200,8 @@ fn advice(error: &PgDatabaseError) -> Option<String> {
 }
 
 /// Fails if any parameter has a different type now, or any table a different fingerprint. We hold locks that
-/// block ALTER by this point, so these are the definitions by which the server has read our bytes.
+/// block ALTER by this point, so these are the definitions by which the server has read our bytes. It also
+/// fails if an upsert may have missed its row in a new heir.
 pub(crate) async fn check_unaltered(
     tx: &mut Tx,
     plan: &EncodedBatch,
@@ -212,10 +213,13 @@ pub(crate) async fn check_unaltered(
 
     let oids: Vec<Oid> = plan.tables.keys().copied().map(Oid).collect();
     let now = catalog::fingerprints(tx, &oids).await?;
-    match plan.tables.values().find(|table| !now.iter().any(|present| present.is(table))) {
-        None => Ok(now),
-        Some(table) => Err(altered(table)),
+    for table in plan.tables.values() {
+        let Some(present) = now.iter().find(|present| present.is(table)) else { return Err(altered(table)) };
+        if plan.has_upserts && present.has_children && catalog::heirs::has_new_heir_key(tx, table).await? {
+            return Err(altered(table));
+        }
     }
+    Ok(now)
 }
 
 /// Fails if the defaults, triggers or privileges that a request has relied on are different now.

@@ -21,6 +21,7 @@ pub(super) fn row_trigger(event: &str, body: &str) -> String {
 pub(super) struct Fixture {
     pub(super) writer: Writer,
     pub(super) session: Session,
+    url: String,
 }
 
 impl Fixture {
@@ -30,7 +31,12 @@ impl Fixture {
 
         let topics = ["t".to_owned()].into();
         let settings = Settings { url: sink_url, is_pooled: false, mappings, topics, partitions: 1 };
-        Self { writer: Writer::connect(&settings).await.unwrap(), session }
+        Self { writer: Writer::connect(&settings).await.unwrap(), session, url: url.to_owned() }
+    }
+
+    /// Opens a further session with all privileges.
+    pub(super) async fn another_session(&self) -> Session {
+        Session::open(&self.url).await.unwrap()
     }
 
     /// The sink has an ordinary role, which `@role` stands for.

@@ -31,6 +31,7 @@ const QUERY: &str = "
     SELECT f.* FROM pg_catalog.unnest((SELECT @tables)) AS t (oid), LATERAL (
     SELECT n.nspname::text AS schema, c.relname::text AS name,
            c.relkind <> 'r' OR c.relhastriggers OR c.relhasrules OR c.relhassubclass AS may_defer,
+           c.relkind = 'r' AND c.relhassubclass AS has_children,
            c.oid::text || c.relpersistence::text || row_security_active(c.oid)::text || c.relchecks::text
                || CASE WHEN c.relrowsecurity THEN
                       ARRAY(SELECT format('%s %s', p.oid, p.xmin) FROM pg_catalog.pg_policy p WHERE p.polrelid = c.oid ORDER BY 1)::text
@@ -61,7 +62,7 @@ const QUERY: &str = "
       JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
       JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
      WHERE c.oid = t.oid
-     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relhastriggers, c.relkind, c.relispartition, c.relchecks, c.relrowsecurity, n.nspname, may_defer) f";
+     GROUP BY c.oid, c.relname, c.relpersistence, c.relhasrules, c.relhastriggers, c.relhassubclass, c.relkind, c.relispartition, c.relchecks, c.relrowsecurity, n.nspname, may_defer) f";
 
 /// Returns the query for the fingerprints of the tables in an array of OIDs.
 pub(super) fn query(tables: &str) -> String {
@@ -76,6 +77,8 @@ pub(crate) struct TableFingerprint {
     fingerprint: String,
     /// Whether a write can leave work for COMMIT. Deferrable constraints are implemented as triggers.
     pub(crate) may_defer: bool,
+    /// See [`Table::has_children`]. It is not in the fingerprint, because a write can create the first child.
+    pub(crate) has_children: bool,
 }
 
 impl TableFingerprint {
@@ -86,6 +89,7 @@ impl TableFingerprint {
             name: row.try_get("name")?,
             fingerprint: row.try_get("fingerprint")?,
             may_defer: row.try_get("may_defer")?,
+            has_children: row.try_get("has_children")?,
         })
     }
 

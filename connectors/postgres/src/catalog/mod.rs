@@ -13,6 +13,7 @@ mod conflicts;
 pub(crate) mod declared;
 mod delete_action;
 mod fingerprint;
+pub(crate) mod heirs;
 mod hidden_rows;
 mod identity;
 mod kind;
@@ -139,6 +140,8 @@ pub struct Table {
     pub(crate) indexed_columns: Vec<String>,
     /// Whether other tables inherit from this one, as the chunks of a TimescaleDB hypertable do.
     pub(crate) has_children: bool,
+    /// The columns of each unique index that one of its [`heirs`] has.
+    pub(crate) heir_keys: Vec<Vec<String>>,
 
     // The effects of a write.
     /// What the table's triggers, constraints and defaults can observe of the statements that write it.

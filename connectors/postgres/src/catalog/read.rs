@@ -167,6 +167,9 @@ pub(crate) async fn read(
     if is_partitioned {
         read_partitioning(tx, &mut table).await?;
     }
+    if table.has_children {
+        table.heir_keys = super::heirs::read(tx, &table).await?;
+    }
 
     // The fingerprint is aggregated over the columns, so a table without columns has none.
     if table.fingerprint.is_empty() {

@@ -225,6 +225,16 @@ impl Table {
         self.behaviour.triggers.iter().any(|trigger| trigger.is_for_each_row && trigger.on_delete)
     }
 
+    /// Returns whether a trigger may insert a proposed row into another table instead, as one does that routes
+    /// rows to the heirs.
+    pub(crate) fn triggers_redirect_rows(&self) -> bool {
+        self.behaviour.triggers.iter().any(|trigger| {
+            let has = |words: &[&str]| trigger.code.windows(words.len()).any(|code| code == words);
+            let sees_proposal = trigger.is_for_each_row && trigger.is_before && trigger.on_insert;
+            sees_proposal && has(&["return", "null"]) && (has(&["insert", "into"]) || has(&["execute"]))
+        })
+    }
+
     /// Returns whether an INSERT should have only one row. The server fires AFTER triggers at the end of the
     /// statement, where they would see the rows of later records. A trigger for each statement outweighs
     /// that, because it would then run for every row.

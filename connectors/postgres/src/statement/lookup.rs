@@ -7,6 +7,7 @@ use oncesink_sql::internal::sink::Operation;
 use oncesink_sql::plan::{AcceptedValueKind, Mode, Table as _};
 
 use super::by_key::{self, column_of};
+use super::heirs::HeirLookup;
 use super::partitioned::LookupForm;
 use super::{BoundStatement, RowSource, StatementReuse, WriteStatement, expression, insert};
 use crate::catalog::SequenceColumn;
@@ -60,6 +61,27 @@ pub(super) fn with_stored_ids(run: &Run<'_>, sequences: &[&SequenceColumn]) -> O
 /// Returns an update of the rows that exist and an insert of the others. The inserts keep their order, but
 /// the updates do not. Returns `None` if the table could notice that.
 pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
+    update_where(run, None)
+}
+
+/// Does the same as [`update_and_insert`] for rows that may be in an heir. A statement that waits for a row
+/// does not see it arrive in an heir, so the rows are locked beforehand.
+pub(super) fn with_heirs(run: &Run<'_>, heirs: &HeirLookup<'_>) -> Option<Vec<WriteStatement>> {
+    let table_changes = run.step.table_changes;
+    let new = column_of(&table_changes.table, "k");
+    let writes = update_where(run, Some(&heirs.is_updated_row(&new)))?;
+    if !table_changes.mode.folds() {
+        return Some(writes);
+    }
+
+    let locks = statements(run, LookupForm::Subquery, |source, _| {
+        count_stored(table_changes, source, &heirs.is_own_row(&new))
+    })?;
+    Some(locks.into_iter().chain(writes).collect())
+}
+
+/// `is_updated` selects the stored row `t` of the row `k`, if having its key is not enough.
+fn update_where(run: &Run<'_>, is_updated: Option<&str>) -> Option<Vec<WriteStatement>> {
     const ROWS: &str = "\"oncesink rows\"";
     const EXISTS: &str = "\"oncesink exists\"";
     let table_changes @ TableChanges { table, key, changes, .. } = run.step.table_changes;
@@ -70,7 +92,9 @@ pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
         by_key::or_stored(table, &run.kept, column, expression::value(table, merge, column))
     });
     let has_update = table_changes.mode == Mode::Upsert && !set.is_empty();
-    if has_update && run.rows.len() > 1 && order_of_updates_matters(table_changes, &stored) {
+    // A row that a trigger redirects is seen neither by this lookup nor by ON CONFLICT.
+    let needs_order = has_update || is_updated.is_some();
+    if needs_order && run.rows.len() > 1 && order_of_updates_matters(table_changes, &stored) {
         return None;
     }
 
@@ -90,6 +114,7 @@ pub(super) fn update_and_insert(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
         by_key::on_conflict(table_changes, &stored, &[], &run.kept)
     );
     statements(run, LookupForm::Join, |source, same_key| {
+        let same_key = is_updated.unwrap_or(same_key);
         let found = select_stored(table_changes, "1", same_key);
         let update = if has_update { update(same_key) } else { String::new() };
         format!(
@@ -118,10 +143,11 @@ pub(super) fn locks(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
 
     // The planner can turn EXISTS into a join, unless its subquery locks rows.
     let form = if mode.folds() { LookupForm::Subquery } else { LookupForm::Join };
-    statements(run, form, |source, same_key| {
-        let found = select_stored(run.step.table_changes, "1", same_key);
-        format!("SELECT count(*) FROM {source} WHERE EXISTS {found}")
-    })
+    statements(run, form, |source, same_key| count_stored(run.step.table_changes, source, same_key))
+}
+
+fn count_stored(table_changes: &TableChanges, source: &str, same_key: &str) -> String {
+    format!("SELECT count(*) FROM {source} WHERE EXISTS {}", select_stored(table_changes, "1", same_key))
 }
 
 /// Returns whether the table could notice in which order these columns of the rows are updated.

@@ -12,6 +12,7 @@
 mod array;
 mod by_key;
 mod expression;
+mod heirs;
 mod insert;
 mod lookup;
 mod partitioned;
@@ -21,12 +22,14 @@ pub(crate) mod single_row;
 mod taken_ids;
 
 pub(crate) use array::{RowSource, append_cell};
+pub(crate) use heirs::is_upsert;
 pub(crate) use lookup::is_long_lock;
 pub(crate) use shared_upsert::kept_columns;
 
 use oncesink_sql::internal::sink::{MissingRow, Operation};
 use oncesink_sql::plan::Mode;
 
+use self::heirs::HeirLookup;
 use self::taken_ids::IgnoredConflicts;
 use crate::catalog::SequenceColumn;
 use crate::sink::{Run, Step, TableChanges};
@@ -97,6 +100,10 @@ pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     // All other statements pass the values as parameters, which need the types of their columns.
     if run.columns.iter().any(|column| table.column_type(*column).is_none()) {
         return None;
+    }
+
+    if let Some(heirs) = HeirLookup::new(run.step, &run.columns) {
+        return lookup::with_heirs(run, &heirs);
     }
 
     match operation {

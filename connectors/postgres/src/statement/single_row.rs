@@ -6,6 +6,7 @@
 use oncesink_sql::internal::sink::Operation;
 use oncesink_sql::plan::Mode;
 
+use super::heirs::HeirLookup;
 use super::taken_ids::IgnoredConflicts;
 use super::{by_key, insert, lookup, replanning};
 use crate::catalog::Table;
@@ -98,8 +99,12 @@ pub(crate) struct RowStatements<'s> {
 impl RowStatements<'_> {
     /// Returns the commands of the step, followed by those of its fallback if it has one.
     pub(crate) fn attempts(&self) -> Vec<RowCommands> {
-        let mut attempts = vec![self.commands()];
-        if self.shape.has_fallback {
+        let heirs = self.heirs();
+        let mut attempts =
+            vec![heirs.as_ref().map_or_else(|| self.commands(), |heirs| self.with_heirs(heirs))];
+
+        // Only a row that was proposed can fare better as an update.
+        if self.shape.has_fallback && heirs.is_none_or(|heirs| heirs.proposes_in_parent) {
             let trial = if self.step.needs_trial() { self.trial() } else { String::new() };
             attempts.push(self.look_up(self.update().map(|update| trial + &update), Some(self.insert(&[]))));
         }
@@ -142,16 +147,48 @@ impl RowStatements<'_> {
             return self.look_up(self.update(), Some(self.insert(&[])));
         }
 
-        let copied =
-            sequences.iter().filter(|sequence| sequence.may_reuse_id).map(|sequence| sequence.column);
-        match &Vec::from_iter(copied)[..] {
-            [] => {
-                let conflicts = IgnoredConflicts::new(table_changes, &self.stored());
-                let if_missing = conflicts.examination(&table_changes.table, &self.plain_insert(&[]));
-                RowCommands { if_missing, ..only(self.insert(&[])) }
-            }
+        match &self.reused_ids()[..] {
+            [] => RowCommands { if_missing: self.examination(), ..only(self.insert(&[])) },
             copied => self.look_up(Some(self.by_key(self.insert(copied))), Some(self.insert(&[]))),
         }
+    }
+
+    /// Returns the columns in which an existing row proposes its stored ID.
+    fn reused_ids(&self) -> Vec<usize> {
+        let sequences = lookup::sequences_to_spare(self.step.table_changes, &self.stored());
+        sequences.iter().filter(|sequence| sequence.may_reuse_id).map(|sequence| sequence.column).collect()
+    }
+
+    /// See [`IgnoredConflicts::examination`].
+    fn examination(&self) -> Option<String> {
+        let conflicts = IgnoredConflicts::new(self.step.table_changes, &self.stored());
+        conflicts.examination(&self.step.table_changes.table, &self.plain_insert(&[]))
+    }
+
+    fn heirs(&self) -> Option<HeirLookup<'_>> {
+        HeirLookup::new(self.step, self.columns)
+    }
+
+    /// Has the effect of an upsert whose row may be in an heir.
+    fn with_heirs(&self, heirs: &HeirLookup<'_>) -> RowCommands {
+        let mut if_found = self.update().unwrap_or_else(|| "NULL".to_owned());
+        if heirs.proposes_in_parent {
+            let is_in_parent = heirs.is_in_parent(|column| self.new_value(column));
+            if_found = if_else(&is_in_parent, &self.insert(&self.reused_ids()), &if_found);
+        }
+
+        let mut if_missing = self.insert(&[]);
+        if let Some(examination) = self.examination() {
+            if_missing += &format!("; {}", if_else("FOUND", "NULL", &examination));
+        }
+
+        // If the lookup has waited for a transaction that moves the row to an heir, only a second one sees it.
+        if self.step.table_changes.mode.folds() {
+            let lock = self.step.table_changes.table.row_lock();
+            if_missing =
+                format!("PERFORM 1 {}{lock}; {}", self.own_row(), if_else("FOUND", &if_found, &if_missing));
+        }
+        self.look_up(Some(if_found), Some(if_missing))
     }
 
     /// An UPDATE alone would not find a row if its version is newer, or if a trigger suppresses the change.
@@ -179,7 +216,7 @@ impl RowStatements<'_> {
                 "UPDATE {} AS t SET {} WHERE {}{}",
                 table.sql(),
                 set.join(", "),
-                self.same_key(),
+                self.is_own_row(),
                 self.unless_older()
             ))
         })
@@ -254,20 +291,26 @@ impl RowStatements<'_> {
         }
     }
 
-    fn same_key(&self) -> String {
-        by_key::same_key(&self.step.table_changes.table, &self.step.table_changes.key, |column| {
-            self.new_value(column)
-        })
+    fn is_own_row(&self) -> String {
+        let new = |column| self.new_value(column);
+        match self.heirs() {
+            Some(heirs) => heirs.is_own_row(new),
+            None => by_key::same_key(&self.step.table_changes.table, &self.step.table_changes.key, new),
+        }
     }
 
     fn own_row(&self) -> String {
-        format!("FROM {} AS t WHERE {}", self.step.table_changes.table.sql(), self.same_key())
+        format!("FROM {} AS t WHERE {}", self.step.table_changes.table.sql(), self.is_own_row())
     }
 
     fn unless_older(&self) -> String {
         let TableChanges { table, changes, .. } = self.step.table_changes;
         by_key::unless_older(table, changes.merge(), self.columns, "AND", |column| self.new_value(column))
     }
+}
+
+fn if_else(condition: &str, then: &str, otherwise: &str) -> String {
+    format!("IF {condition} THEN {then}; ELSE {otherwise}; END IF")
 }
 
 fn only(command: String) -> RowCommands {

@@ -1,0 +1,60 @@
+//! Reads the unique indexes of a table's *heirs*, which are the tables that inherit from it at any level.
+//!
+//! The chunks of TimescaleDB do not count, because it makes ON CONFLICT search them.
+
+use sqlx::AssertSqlSafe;
+
+use super::Table;
+use crate::store::Tx;
+
+/// The condition that the index `i` is unique for all rows, and has only columns.
+pub(crate) const IS_PLAIN_UNIQUE: &str =
+    "i.indisunique AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL";
+
+/// The FROM clause for the key columns `a` of the index `i`.
+pub(crate) const INDEXED_COLUMNS: &str = "FROM pg_catalog.pg_attribute AS a \
+    WHERE a.attrelid = i.indrelid AND a.attnum = ANY ((i.indkey::pg_catalog.int2[])[0:i.indnkeyatts - 1])";
+
+/// Lists the distinct sets of columns on which an heir of the table `$1` has a unique index. With `$2`, it
+/// leaves out the heirs that this transaction has created, which it knows by their lock.
+///
+/// Each step finds a whole level, as in [`partitions_of`](super::partitions_of).
+const HEIR_KEYS: &str = "
+    WITH RECURSIVE levels (oids) AS (
+        SELECT ARRAY[$1::oid] WHERE NOT EXISTS (
+            SELECT FROM pg_catalog.pg_inherits h
+             WHERE h.inhparent = $1
+               AND (SELECT starts_with(c.relname::text, '_hyper_') OR starts_with(c.relnamespace::regnamespace::text, '_timescaledb')
+                      FROM pg_catalog.pg_class c WHERE c.oid = h.inhrelid))
+        UNION ALL
+        SELECT below.oids
+          FROM (SELECT ARRAY(SELECT inhrelid FROM pg_catalog.pg_inherits WHERE inhparent = ANY (levels.oids)) AS oids
+                  FROM levels WHERE levels.oids <> '{}' LIMIT 1) below)
+    SELECT DISTINCT ARRAY(SELECT a.attname::text @indexed_columns ORDER BY 1)
+      FROM pg_catalog.pg_index i
+     WHERE i.indrelid = ANY (ARRAY(SELECT pg_catalog.unnest(oids) FROM levels)) AND i.indrelid <> $1 AND @is_plain_unique
+       AND (NOT $2 OR i.indrelid <> ALL (ARRAY(
+               SELECT relation FROM pg_catalog.pg_locks
+                WHERE pid = pg_backend_pid() AND locktype = 'relation' AND mode = 'AccessExclusiveLock')))";
+
+/// Returns the value for [`Table::heir_keys`].
+pub(super) async fn read(tx: &mut Tx, table: &Table) -> Result<Vec<Vec<String>>, sqlx::Error> {
+    query(tx, table, false).await
+}
+
+/// Returns whether an heir has a unique index that none had when the table was read.
+///
+/// A trigger may have created the heir in this transaction. That does not count, because the rollback would
+/// remove the heir, and every attempt would fail in the same way. Listing the locks is costly, so it is left
+/// to a second query.
+pub(crate) async fn has_new_heir_key(tx: &mut Tx, table: &Table) -> Result<bool, sqlx::Error> {
+    let has_new = |keys: Vec<Vec<String>>| keys.iter().any(|key| !table.heir_keys.contains(key));
+    Ok(has_new(query(tx, table, false).await?) && has_new(query(tx, table, true).await?))
+}
+
+async fn query(tx: &mut Tx, table: &Table, ignores_own: bool) -> Result<Vec<Vec<String>>, sqlx::Error> {
+    let sql =
+        HEIR_KEYS.replace("@indexed_columns", INDEXED_COLUMNS).replace("@is_plain_unique", IS_PLAIN_UNIQUE);
+    let query = sqlx::query_scalar(AssertSqlSafe(sql)).persistent(!tx.is_pooled());
+    query.bind(table.oid).bind(ignores_own).fetch_all(tx.sql()).await
+}
