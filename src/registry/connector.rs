@@ -134,6 +134,14 @@ pub(crate) trait AnyConnector: Send + Sync {
         who: &str,
     ) -> Result<Vec<String>, SinkError>;
 
+    /// Returns the names of the tables that a topic writes by key, and that may have rows.
+    async fn filled_keyed_tables(
+        &self,
+        sink: &SinkSection,
+        topic: &str,
+        who: &str,
+    ) -> Result<BTreeSet<String>, SinkError>;
+
     /// Returns whether it is certain that writing a topic from its beginning applies no record twice.
     async fn can_start_over(&self, sink: &SinkSection, topic: &str, who: &str) -> Result<bool, SinkError>;
 
@@ -421,6 +429,18 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
 
         let (store, mut tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
         let names = opened.built_in().refired_triggers(&mut tx, topic).await;
+        store.rollback(tx).await;
+        names
+    }
+
+    async fn filled_keyed_tables(
+        &self,
+        sink: &SinkSection,
+        topic: &str,
+        who: &str,
+    ) -> Result<BTreeSet<String>, SinkError> {
+        let (store, mut tx, opened) = self.open(sink, &[topic.to_owned()], who).await?;
+        let names = opened.built_in().filled_keyed_tables(&mut tx, topic).await;
         store.rollback(tx).await;
         names
     }

@@ -2,6 +2,7 @@
 
 mod copy;
 mod group_offsets;
+mod keys;
 mod other_log;
 mod place;
 mod plan;

@@ -15,6 +15,7 @@ use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{CommandError, ResetRequest};
 
 use super::group_offsets::{GroupOffsets, Overrides};
+use super::keys;
 use super::other_log::{StoredOffsets, warn_about_originals};
 use super::place::{PlannedReset, policy};
 use super::prompt::{DeletionPrompt, warn};
@@ -24,7 +25,7 @@ use super::rows::{self, PlannedDeletion};
 use super::warnings::{Reload, warn_about_lost_offsets, warn_about_old_offset};
 use crate::arguments::{ResetArgs, ResetPosition};
 use crate::commands::shared::{cluster, pauses, tables};
-use crate::commands::{CommandContext, sink_error, store_result, with_sink};
+use crate::commands::{CommandContext, store_result, with_sink};
 use crate::exit::CliError;
 use crate::partition_selector::PartitionSelector;
 use crate::registry::{AnyStore, Repetition};
@@ -217,7 +218,10 @@ impl<'c> ResetPlan<'c> {
             let overridden = overrides.record(sink, &*self.store, &self.cluster_id).await;
             overridden.map_err(|failed| report.with_progress(failed))?;
 
-            self.accept_keys(planned).await.map_err(|failed| report.with_progress(failed))?;
+            if self.target == ResetPosition::Policy(StartPolicy::Earliest) {
+                let accepted = keys::accept(context, sink, &*self.store, planned).await;
+                accepted.map_err(|failed| report.with_progress(failed))?;
+            }
 
             let paused = pauses::still_paused(context, sink, &outcome.moves).await;
             report.add_lines(paused.map_err(|failed| report.with_progress(failed))?);
@@ -250,21 +254,6 @@ impl<'c> ResetPlan<'c> {
             Ok(_) => overrides.record(self.sink, &*self.store, &self.cluster_id).await,
             // The reset reports the cause.
             Err(_) => Ok(()),
-        }
-    }
-
-    /// Records the current keys of a topic that starts over. A later change is then noticed as usual.
-    async fn accept_keys(&self, planned: &PlannedReset) -> Result<(), CliError> {
-        let starts_over = self.target == ResetPosition::Policy(StartPolicy::Earliest)
-            && planned.partitions.len() == planned.partition_count as usize;
-        let keys =
-            Vec::from_iter(planned.keys.iter().map(|keys| (planned.place.topic.clone(), keys.clone())));
-
-        match self.store.tables() {
-            Ok(tables) if starts_over && !keys.is_empty() => {
-                tables.record_keys(keys).await.map_err(|failure| sink_error(self.sink, failure))
-            }
-            _ => Ok(()),
         }
     }
 

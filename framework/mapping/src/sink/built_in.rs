@@ -135,6 +135,10 @@ impl<D: Database, C: TableSinkConfig> BuiltInSink<D::Tx> for TableSink<D, C> {
         self.is_known_empty(tx, topic).await
     }
 
+    async fn filled_keyed_tables(&self, tx: &mut D::Tx, topic: &str) -> Result<BTreeSet<String>, SinkError> {
+        self.filled_keyed_tables(tx, topic).await
+    }
+
     async fn refired_triggers(&self, tx: &mut D::Tx, topic: &str) -> Result<Vec<String>, SinkError> {
         self.refired_triggers(tx, topic).await
     }

@@ -11,7 +11,7 @@ use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::manual::CHANGING_THE_PRIMARY_KEY;
 use oncesink_engine::internal::store::events::TableKeys;
 use oncesink_engine::internal::tables::RecordedKeys;
-use oncesink_engine::{BadRecord, Class, Failure};
+use oncesink_engine::{BadRecord, Class, Failure, SinkError};
 
 use super::{Database, TableSink};
 use crate::config::quoting::toml_string;
@@ -37,6 +37,24 @@ impl<D: Database, C> TableSink<D, C> {
             }
         }
         by_table.into_values().collect()
+    }
+
+    /// Returns the names of the tables in [`Self::table_keys`] that may have rows.
+    pub(super) async fn filled_keyed_tables(
+        &self,
+        tx: &mut D::Tx,
+        topic: &str,
+    ) -> Result<BTreeSet<String>, SinkError> {
+        let mut filled = BTreeSet::new();
+        for mapping in self.mappings.all_of(topic).unwrap_or_default() {
+            if !mapping.key.is_empty()
+                && mapping.absent.is_none()
+                && D::holds_rows(tx, &mapping.table).await?
+            {
+                filled.insert(mapping.table.display());
+            }
+        }
+        Ok(filled)
     }
 
     /// See [`Sink::check_keys`](oncesink_engine::Sink::check_keys).

@@ -24,7 +24,11 @@ on_all!(
     #[slow_on(mysql, sqlite)]
     restoring_the_primary_key_ends_the_stop,
     #[slow_on(mysql, sqlite)]
-    only_a_reset_to_earliest_accepts_a_new_key,
+    only_a_reset_to_earliest_of_an_empty_table_accepts_a_new_key,
+    #[slow_on(mysql, sqlite)]
+    a_reset_of_a_filled_table_keeps_the_doubt_about_plain_keys,
+    #[slow_on(mysql, sqlite)]
+    a_reset_accepts_the_key_of_an_empty_table_beside_a_filled_one,
     #[slow_on(mysql, sqlite)]
     the_first_start_records_the_current_key_once,
     #[slow_on(mysql, sqlite)]
@@ -252,21 +256,55 @@ async fn restoring_the_primary_key_ends_the_stop<P: TestDatabase>() {
     assert_eq!(rows(&pipeline.schema).await, WITHOUT_NR_2);
 }
 
-async fn only_a_reset_to_earliest_accepts_a_new_key<P: TestDatabase>() {
+async fn only_a_reset_to_earliest_of_an_empty_table_accepts_a_new_key<P: TestDatabase>() {
     let pipeline = stopped::<P>(DELETES).await;
     // A reset before the change does not accept it in advance.
     pipeline.cli("reset @ --to earliest --reason test").await.assert_success();
     change_keys(&pipeline.schema, "id", Some("nr")).await;
     send(&pipeline, tombstone("2")).await;
 
+    let output = pipeline.cli("reset @ --to earliest --reason test").await;
+    assert!(output.code == 0 && output.err.contains(CHANGED), "{}", output.err);
+    assert_stops(&pipeline, CHANGED).await;
+
+    pipeline.schema.execute("DELETE FROM t").await;
     for position in ["earliest --dry-run", "stored", "latest"] {
         pipeline.cli(&format!("reset @ --to {position} --reason test")).await.assert_success();
         assert_fails(pipeline.cli("check").await, CHANGED);
     }
 
     pipeline.cli("reset @ --to earliest --reason test").await.assert_success();
+    pipeline.schema.execute("INSERT INTO t VALUES (1, 2), (2, 3), (3, 4)").await;
     pipeline.run_until_end().await;
     assert_eq!(rows(&pipeline.schema).await, WITHOUT_ID_2);
+}
+
+async fn a_reset_of_a_filled_table_keeps_the_doubt_about_plain_keys<P: TestDatabase>() {
+    let pipeline = stopped::<P>(DELETES).await;
+    change_keys(&pipeline.schema, "id", None).await;
+    send(&pipeline, tombstone("2")).await;
+
+    // The second reset follows a start, which has recorded the new key with its doubt.
+    for _ in 0..2 {
+        pipeline.cli("reset @ --to earliest --reason test").await.assert_success();
+        assert_stops(&pipeline, CHANGED).await;
+    }
+}
+
+async fn a_reset_accepts_the_key_of_an_empty_table_beside_a_filled_one<P: TestDatabase>() {
+    let mut pipeline = TestPipeline::<P>::create("primary_key", 1).await;
+    let other = "CREATE TABLE other (id integer PRIMARY KEY); INSERT INTO other VALUES (1), (2)";
+    pipeline.schema.execute(&format!("{TABLE}; {other}")).await;
+    let mapping = |table| format!("{{ table = '{table}', mode = 'upsert', {DELETES} }}");
+    pipeline.sink_lines = format!("table = [{}, {}]", mapping("t"), mapping("other"));
+    pipeline.run_until_end().await;
+
+    change_keys(&pipeline.schema, "id", Some("nr")).await;
+    pipeline.schema.execute("DELETE FROM t").await;
+    send(&pipeline, tombstone("2")).await;
+    pipeline.cli("reset @ --to earliest --reason test").await.assert_success();
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count("other").await, 1);
 }
 
 async fn the_first_start_records_the_current_key_once<P: TestDatabase>() {

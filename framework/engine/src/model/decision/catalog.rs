@@ -475,7 +475,8 @@ decisions! {
             still has a unique index, a running sink blocks the topic's partitions, and a starting sink \
             waits. `check`, `verify` and `dead-letters replay` report the change. Otherwise, the sink uses \
             the new key for each record that names its fields, as the Kafka key `{\"id\": 2}` does. Any \
-            other record needs the decision, such as a tombstone with the plain key `2`.",
+            other record needs the decision, such as a tombstone with the plain key `2`. A reset of the \
+            whole topic to `earliest` accepts the new key only if the table is empty.",
         options: ["key"],
         answers: [
             "Set `key` to the old columns, or restore the old primary key."

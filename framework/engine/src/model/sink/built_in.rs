@@ -200,6 +200,16 @@ pub trait BuiltInSink<Tx: Send>: SinkFacts {
         Ok(false)
     }
 
+    /// Returns the names of the tables in [`table_keys`](SinkFacts::table_keys) that may have rows.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`holds_rows`](crate::Sink::holds_rows).
+    async fn filled_keyed_tables(&self, tx: &mut Tx, topic: &str) -> Result<BTreeSet<String>, SinkError> {
+        let _ = (tx, topic);
+        Ok(BTreeSet::new())
+    }
+
     /// Returns the names of the triggers that would fire again for existing rows if a topic were read again.
     ///
     /// # Errors
