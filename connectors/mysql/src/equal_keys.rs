@@ -12,7 +12,7 @@ use oncesink_sql::plan::{EqualKeys, SelectedRows, WriteTarget};
 use sqlx::Row;
 
 use crate::catalog::{Collation, ColumnType, Table};
-use crate::sink::{BatchChanges, TableChanges};
+use crate::changes::{BatchChanges, TableChanges};
 use crate::store::Tx;
 use crate::store::script::Command;
 

@@ -19,6 +19,7 @@ mod error_numbers;
 mod quote;
 
 mod catalog;
+mod changes;
 
 mod value;
 

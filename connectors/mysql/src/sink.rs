@@ -14,6 +14,7 @@ use oncesink_sql::statement::Statement;
 use sqlx::AssertSqlSafe;
 
 use crate::catalog::{self, RequiredOperations, Table};
+use crate::changes::BatchChanges;
 use crate::equal_keys;
 use crate::store::{self, Tx};
 use crate::{custom_sql, write};
@@ -23,10 +24,6 @@ pub type Tables = TableSink<ConfiguredTableMappings>;
 
 /// A sink that writes records to MySQL or MariaDB tables, with options of type `C`.
 pub type TableSink<C> = sink::TableSink<Mysql, C>;
-
-pub(crate) type BatchChanges = sink::BatchChanges<Table>;
-pub(crate) type TableChanges = sink::TableChanges<Table>;
-pub(crate) type Step<'p> = sink::Step<'p, Table>;
 
 /// The marker type that selects MySQL and MariaDB for the shared table sink.
 #[derive(Debug)]

@@ -18,8 +18,9 @@ use sqlx::mysql::MySqlRow;
 use sqlx::{AssertSqlSafe, Executor, Row};
 
 use crate::catalog::{self, ColumnType, Table};
+use crate::changes::BatchChanges;
 use crate::error_numbers::ER_DBACCESS_DENIED_ERROR;
-use crate::sink::{BatchChanges, Mysql};
+use crate::sink::Mysql;
 use crate::store::{self, Tx};
 use crate::{quote, write};
 

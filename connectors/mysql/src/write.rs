@@ -24,7 +24,7 @@ use oncesink_sql::plan::TopicMappings;
 use self::forecast::Lookup;
 use self::script::Script;
 use crate::catalog::Table;
-use crate::sink::{BatchChanges, Step};
+use crate::changes::{BatchChanges, Step};
 use crate::store::Tx;
 
 /// Writes a batch.

@@ -14,9 +14,9 @@ use oncesink_sql::plan::{EqualKeys, RecordPosition, TopicMappings};
 
 use crate::block::{Block, BlockBuilder};
 use crate::catalog::Table;
+use crate::changes::{Run, Step};
 use crate::parameter_types::{self, ParameterTypes};
 use crate::parsing;
-use crate::sink::{Run, Step};
 use crate::statement::{self, WriteStatement};
 
 /// This many runs take about as many round trips as a block. Those that only lock rows are not counted.

@@ -17,6 +17,7 @@ pub mod store;
 mod quote;
 
 mod catalog;
+mod changes;
 
 mod value;
 

@@ -13,8 +13,8 @@ use oncesink_engine::{Class, Failure};
 use oncesink_sql::internal::dialect::{POSTGRES, SqlTokenKind};
 use sqlx::{AssertSqlSafe, Executor, Row};
 
+use crate::changes::Run;
 use crate::quote::literal;
-use crate::sink::Run;
 use crate::store::Tx;
 
 /// The names of our prepared statements begin like those of the driver. If a cancelled check leaves one in a

@@ -8,7 +8,7 @@ use oncesink_engine::{Class, DataError, Failure, Reason, SinkError};
 use oncesink_sql::plan::Table as _;
 
 use crate::catalog::{ScalarType, Table};
-use crate::sink::Run;
+use crate::changes::Run;
 use crate::statement::{RowSource, WriteStatement};
 
 /// The SQLSTATE invalid_text_representation.

@@ -24,10 +24,6 @@ pub type Tables = TableSink<ConfiguredTableMappings>;
 /// A sink that writes records to Postgres tables, with options of type `C`.
 pub type TableSink<C> = sink::TableSink<Postgres, C>;
 
-pub(crate) type TableChanges = sink::TableChanges<Table>;
-pub(crate) type Step<'p> = sink::Step<'p, Table>;
-pub(crate) type Run<'p> = sink::Run<'p, Table>;
-
 /// The marker type that selects Postgres for the shared table sink. The store is another type of this name.
 #[derive(Debug)]
 pub enum Postgres {}

@@ -16,6 +16,7 @@
 pub mod store;
 
 mod catalog;
+mod changes;
 
 mod value;
 

@@ -12,6 +12,7 @@ use oncesink_sql::statement::Statement;
 use sqlx::AssertSqlSafe;
 
 use crate::catalog::{self, Table};
+use crate::changes::BatchChanges;
 use crate::store::Tx;
 use crate::{custom_sql, write};
 
@@ -20,9 +21,6 @@ pub type Tables = TableSink<ConfiguredTableMappings>;
 
 /// A sink that writes records to SQLite tables, with options of type `C`.
 pub type TableSink<C> = sink::TableSink<Sqlite, C>;
-
-pub(crate) type BatchChanges = sink::BatchChanges<Table>;
-pub(crate) type TableChanges = sink::TableChanges<Table>;
 
 /// The marker type that selects SQLite for the shared table sink.
 #[derive(Debug)]

@@ -11,7 +11,7 @@ use std::fmt::Write;
 use oncesink_sql::plan::{MergeRules, Mode, quote};
 
 use crate::catalog::{ColumnType, DecimalBounds, Table};
-use crate::sink::TableChanges;
+use crate::changes::TableChanges;
 use crate::store::MERGE_FUNCTION;
 
 /// The maximum number of rows in one statement. Larger statements were measured to be slower.

@@ -15,7 +15,8 @@ use oncesink_sql::plan::{AcceptedValueKind, Changes, quote};
 use sqlx::{AssertSqlSafe, Executor, Row};
 
 use crate::catalog::{ColumnType, Table, read_objects};
-use crate::sink::{BatchChanges, Sqlite};
+use crate::changes::BatchChanges;
+use crate::sink::Sqlite;
 use crate::store::{self, HASH_FUNCTION, Tx};
 use crate::write;
 

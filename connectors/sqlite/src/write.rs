@@ -11,8 +11,8 @@ use sqlx::sqlite::SqliteArguments;
 use sqlx::{Arguments, AssertSqlSafe, Executor, Row};
 
 use crate::catalog::{self, Table};
+use crate::changes::{BatchChanges, TableChanges};
 use crate::custom_sql;
-use crate::sink::{BatchChanges, TableChanges};
 use crate::statement;
 use crate::store::Tx;
 use crate::value::EncodedParameter;

@@ -11,8 +11,8 @@ use oncesink_sql::internal::sink::{Operation, StepRow};
 
 use super::sql_builder::{SqlBuilder, branch, is_text, name, not_older};
 use crate::catalog::unique;
+use crate::changes::TableChanges;
 use crate::quote;
-use crate::sink::TableChanges;
 
 /// Returns the maximum number of keys in one statement.
 pub(super) fn keys_max(table_changes: &TableChanges, operation: Operation) -> usize {

@@ -15,7 +15,7 @@ use sqlx::Row;
 use super::sql_builder::SqlBuilder;
 use super::{locking_join, upsert};
 use crate::catalog::unique;
-use crate::sink::{Step, TableChanges};
+use crate::changes::{Step, TableChanges};
 use crate::store::ServerInfo;
 use crate::store::script::{Command, Reply};
 

@@ -15,8 +15,8 @@ use oncesink_sql::plan::{AcceptedValueKind, Mode};
 use super::spelling;
 use super::sql_builder::{SqlBuilder, branch, is_text, name, not_older};
 use crate::catalog::{Table, UniqueIndex, unique};
+use crate::changes::TableChanges;
 use crate::quote;
-use crate::sink::TableChanges;
 
 /// SQL has no function that raises an error, so an upsert that meets another key's row overflows a number that
 /// begins with these digits. Two more digits say which index has matched, and the server's message quotes them.

@@ -8,7 +8,7 @@ use oncesink_sql::internal::sink::StepRow;
 
 use super::sql_builder::{SqlBuilder, name};
 use crate::catalog::{ColumnType, unique};
-use crate::sink::TableChanges;
+use crate::changes::TableChanges;
 use crate::{equal_keys, quote};
 
 /// The maximum number of keys in one join.

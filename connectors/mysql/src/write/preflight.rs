@@ -16,7 +16,7 @@ use super::by_key;
 use super::forecast::{Forecast, Lookup};
 use super::sql_builder::{SqlBuilder, name};
 use crate::catalog::{self, CatalogTrigger, Table};
-use crate::sink::Step;
+use crate::changes::Step;
 use crate::store::Tx;
 use crate::store::script::Command;
 

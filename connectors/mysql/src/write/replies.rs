@@ -7,8 +7,8 @@ use oncesink_sql::plan::{RecordPosition, Table as _};
 use sqlx::Row;
 
 use super::{insert, spelling};
+use crate::changes::Step;
 use crate::error_numbers::{ER_DATA_OUT_OF_RANGE, ER_DUP_ENTRY};
-use crate::sink::Step;
 use crate::store::script::Replies;
 use crate::store::{Tx, classify, ignored};
 

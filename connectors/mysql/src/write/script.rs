@@ -32,8 +32,8 @@ use super::replies::{self, Check, ExpectedReply};
 use super::sql_builder::SqlBuilder;
 use super::{by_key, locking_join};
 use crate::catalog::unique;
+use crate::changes::{Step, TableChanges};
 use crate::custom_sql;
-use crate::sink::{Step, TableChanges};
 use crate::store::script::Command;
 use crate::store::{ServerInfo, Tx, ignored};
 

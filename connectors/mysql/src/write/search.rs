@@ -18,9 +18,9 @@ use sqlx::Executor;
 use self::groups::GROUP_ROWS;
 use super::preflight::IndexedOperations;
 use super::script::{PartOutcome, Script};
+use crate::changes::{BatchChanges, Step};
 use crate::custom_sql;
 use crate::error_numbers::{ER_COLUMNACCESS_DENIED_ERROR, ER_TABLEACCESS_DENIED_ERROR};
-use crate::sink::{BatchChanges, Step};
 use crate::store::{Tx, ignored};
 
 const START_AGAIN: &str = "ROLLBACK TO SAVEPOINT oncesink_rows";

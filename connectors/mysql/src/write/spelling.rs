@@ -13,9 +13,9 @@ use super::script::Script;
 use super::sql_builder::{SqlBuilder, name};
 use super::{by_key, locking_join};
 use crate::catalog::{ColumnType, Table, unique};
+use crate::changes::{Step, TableChanges};
 use crate::error_numbers::ER_DUP_ENTRY;
 use crate::quote;
-use crate::sink::{Step, TableChanges};
 use crate::store::classify;
 
 /// SQL has no function that raises an error, so the comparison overflows this number, which the server's

@@ -10,7 +10,7 @@ use oncesink_sql::internal::sink::StepRow;
 use oncesink_sql::internal::text_version;
 
 use crate::catalog::{ColumnType, Table};
-use crate::sink::TableChanges;
+use crate::changes::TableChanges;
 use crate::store::script::Command;
 use crate::value::EncodedParameter;
 use crate::{custom_sql, quote};

@@ -23,7 +23,7 @@ use super::replies::Check;
 use super::script::{INSERT_ROWS, Script, in_order};
 use super::sql_builder::SqlBuilder;
 use crate::catalog::unique;
-use crate::sink::{Step, TableChanges};
+use crate::changes::{Step, TableChanges};
 
 /// With more runs of new and of existing rows than this, gaps in a 64-bit ID are cheaper than the statements.
 const RUNS_MAX: usize = 3;

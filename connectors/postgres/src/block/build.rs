@@ -7,7 +7,7 @@ use oncesink_sql::internal::sink::{Operation, StepRow};
 
 use super::values::{NULL, OMITTED, Values};
 use super::{Block, Input, ProgramStep, StepStatement};
-use crate::sink::Step;
+use crate::changes::Step;
 use crate::statement::PARAMETERS_MAX;
 use crate::statement::single_row::{RowStatements, Shape};
 

@@ -13,8 +13,8 @@ use super::partitioned::{LookupForm, as_single_row};
 use super::taken_ids::IgnoredConflicts;
 use super::{BoundStatement, RowSource, StatementReuse, WriteStatement, expression, single_row};
 use crate::catalog::Table;
+use crate::changes::{Run, TableChanges};
 use crate::quote;
-use crate::sink::{Run, TableChanges};
 
 /// The number of index searches that a [`key_filter`] may cost one statement.
 const FILTER_STEPS_MAX: usize = 250_000;

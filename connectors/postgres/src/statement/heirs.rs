@@ -13,8 +13,8 @@ use oncesink_sql::plan::Mode;
 use super::by_key;
 use crate::catalog::Table;
 use crate::catalog::heirs::{INDEXED_COLUMNS, IS_PLAIN_UNIQUE};
+use crate::changes::Step;
 use crate::quote;
-use crate::sink::Step;
 
 /// Returns whether a step inserts rows unless they exist.
 pub(crate) fn is_upsert(step: &Step<'_>) -> bool {

@@ -4,7 +4,7 @@ use oncesink_sql::plan::Mode;
 
 use super::{RowSource, WriteStatement, append_cell, by_key, expression};
 use crate::catalog::Table;
-use crate::sink::Run;
+use crate::changes::Run;
 use crate::{parsing, quote};
 
 /// The header of a binary COPY: the signature, no flags and no extension. See "Binary Format" in the Postgres

@@ -11,7 +11,7 @@ use super::heirs::HeirLookup;
 use super::partitioned::LookupForm;
 use super::{BoundStatement, RowSource, StatementReuse, WriteStatement, expression, insert};
 use crate::catalog::SequenceColumn;
-use crate::sink::{Run, TableChanges};
+use crate::changes::{Run, TableChanges};
 
 /// The maximum number of rows in one statement. Each statement is planned for the current size of the table,
 /// because the plan for a small table scans it for every row.

@@ -32,7 +32,7 @@ use oncesink_sql::plan::Mode;
 use self::heirs::HeirLookup;
 use self::taken_ids::IgnoredConflicts;
 use crate::catalog::SequenceColumn;
-use crate::sink::{Run, Step, TableChanges};
+use crate::changes::{Run, Step, TableChanges};
 
 /// The maximum number of parameters in one statement. It fits the protocol's 16-bit count even if signed.
 pub(crate) const PARAMETERS_MAX: usize = 32_000;

@@ -10,7 +10,7 @@ use oncesink_sql::internal::sink::StepRow;
 
 use super::{RowSource, lookup};
 use crate::catalog::{self, SequenceColumn};
-use crate::sink::{Step, TableChanges};
+use crate::changes::{Step, TableChanges};
 
 /// Returns the columns to keep, in ascending order. There are none unless the rows of the step differ.
 pub(crate) fn kept_columns(step: &Step<'_>) -> Vec<usize> {

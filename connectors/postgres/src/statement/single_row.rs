@@ -10,8 +10,8 @@ use super::heirs::HeirLookup;
 use super::taken_ids::IgnoredConflicts;
 use super::{by_key, insert, lookup, replanning};
 use crate::catalog::Table;
+use crate::changes::{Step, TableChanges};
 use crate::quote;
-use crate::sink::{Step, TableChanges};
 
 /// Returns the variable that holds the value of a column. A value of an unsupported type can only be NULL.
 pub(crate) fn value(table: &Table, column: usize) -> String {

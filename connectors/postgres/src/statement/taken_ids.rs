@@ -7,8 +7,8 @@
 use oncesink_sql::plan::Mode;
 
 use crate::catalog::{ConflictIndex, Table};
+use crate::changes::TableChanges;
 use crate::quote;
-use crate::sink::TableChanges;
 
 /// How an insert handles its conflicts.
 pub(super) enum IgnoredConflicts<'t> {

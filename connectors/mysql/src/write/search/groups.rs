@@ -12,7 +12,7 @@ use oncesink_engine::Failure;
 use oncesink_sql::internal::sink::Operation;
 use oncesink_sql::plan::Mode;
 
-use crate::sink::Step;
+use crate::changes::Step;
 use crate::store::Tx;
 use crate::write::insert;
 use crate::write::preflight::IndexedOperations;
