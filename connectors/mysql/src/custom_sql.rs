@@ -6,13 +6,11 @@ use oncesink_sql::plan::capability::Class;
 use oncesink_sql::statement::{NAME, Statement};
 use sqlx::{AssertSqlSafe, Executor, SqlSafeStr};
 
-use crate::catalog::{ColumnType, Table, committing_procedures};
+use crate::catalog::{PARAMETER_TYPE, Table, committing_procedures};
 use crate::store::Tx;
+use crate::types::ColumnType;
 use crate::value::WireType;
 use crate::value::any::{self, ValueKind};
-
-/// The type name of the columns that stand for parameters.
-pub(crate) const PARAMETER_TYPE: &str = "(a parameter)";
 
 /// Returns the SQL of a custom statement, with placeholders for its parameters.
 pub(crate) fn text(statement: &Statement) -> String {

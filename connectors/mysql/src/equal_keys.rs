@@ -11,10 +11,11 @@ use oncesink_engine::SinkError;
 use oncesink_sql::plan::{EqualKeys, SelectedRows, WriteTarget};
 use sqlx::Row;
 
-use crate::catalog::{Collation, ColumnType, Table};
+use crate::catalog::Table;
 use crate::changes::{BatchChanges, TableChanges};
 use crate::store::Tx;
 use crate::store::script::Command;
+use crate::types::{Collation, ColumnType};
 
 /// The target size of one query in bytes. It is below any usable value of `max_allowed_packet`.
 const QUERY_BYTES: usize = 256 * 1024;

@@ -13,15 +13,15 @@
 // Some shared code serves only `verify`. The build with that feature still reports what is really unused.
 #![cfg_attr(not(feature = "verify"), allow(dead_code, unused_imports))]
 
-pub mod store;
-
 mod error_numbers;
 mod quote;
+mod types;
+mod value;
+
+pub mod store;
 
 mod catalog;
 mod changes;
-
-mod value;
 
 mod custom_sql;
 mod equal_keys;
@@ -36,3 +36,6 @@ pub use sink::{TableSink, Tables};
 
 #[doc(hidden)]
 pub mod internal;
+
+#[cfg(test)]
+mod layer_check;

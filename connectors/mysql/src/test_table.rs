@@ -6,7 +6,8 @@ use std::sync::Arc;
 use oncesink_sql::plan::{AcceptedValueKind, Column, Mapping, TableMappingSection, TopicMappings};
 
 use crate::Tables;
-use crate::catalog::{CatalogColumnType, ColumnType, NAMES, Table, UniqueIndex};
+use crate::catalog::{Table, UniqueIndex};
+use crate::types::{CatalogColumnType, ColumnType, NAMES};
 use crate::value::WireType;
 
 /// Additional types that have an attribute after their name.

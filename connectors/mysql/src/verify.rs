@@ -17,11 +17,12 @@ use oncesink_sql::plan::{AcceptedValueKind, Changes};
 use sqlx::mysql::MySqlRow;
 use sqlx::{AssertSqlSafe, Executor, Row};
 
-use crate::catalog::{self, ColumnType, Table};
+use crate::catalog::{self, Table};
 use crate::changes::BatchChanges;
 use crate::error_numbers::ER_DBACCESS_DENIED_ERROR;
 use crate::sink::Mysql;
 use crate::store::{self, Tx};
+use crate::types::ColumnType;
 use crate::{quote, write};
 
 /// The length of the prefix by which a long text is indexed.

@@ -7,19 +7,11 @@ use sqlx::postgres::types::Oid;
 use sqlx::{AssertSqlSafe, Connection, Either, Executor, SqlSafeStr, Statement as _, TypeInfo};
 use uuid::Uuid;
 
-use crate::catalog::{Table, TypeCatalog};
+use crate::catalog::{CustomStatement, Table, TypeCatalog};
 use crate::parameter_types::{self, Evidence, ParameterTypes};
 use crate::statement::single_row;
 use crate::store::Tx;
 use crate::value;
-
-/// A custom statement in PL/pgSQL, with variables in place of its parameters.
-#[derive(Clone, Debug)]
-pub(crate) struct CustomStatement {
-    pub(crate) sql: String,
-    /// Whether a record is bad if the statement matches no row.
-    pub(crate) needs_row: bool,
-}
 
 /// Has the server validate a custom statement and report the types of its parameters.
 pub(crate) async fn prepare(tx: &mut Tx, statement: Statement) -> Result<Table, SinkError> {

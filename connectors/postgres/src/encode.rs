@@ -5,7 +5,7 @@
 //! runs, only the long ones get their own statements, and all other rows go into a [`Block`]. The order of the
 //! rows is the same either way. A role that cannot run a block sends a statement for each run, or for each row.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
 
 use oncesink_engine::{Batch, SinkError};
@@ -15,7 +15,7 @@ use oncesink_sql::plan::{EqualKeys, RecordPosition, TopicMappings};
 use crate::block::{Block, BlockBuilder};
 use crate::catalog::Table;
 use crate::changes::{Run, Step};
-use crate::parameter_types::{self, ParameterTypes};
+use crate::parameter_types::ParameterTypes;
 use crate::parsing;
 use crate::statement::{self, WriteStatement};
 
@@ -100,9 +100,9 @@ impl EncodedBatch {
             requests: Vec::new(),
             tables: tables.map(|table| (table.oid.0, Arc::clone(table))).collect(),
             with_omissions: BTreeMap::new(),
-            parameter_types: parameter_types::used_by(&runs),
+            parameter_types: parameter_types_of(&runs),
             truncates: truncates.collect(),
-            may_fail_to_parse: attempt != Attempt::Last && runs.iter().any(parsing::has_parsed_values),
+            may_fail_to_parse: attempt != Attempt::Last && runs.iter().any(statement::has_parsed_values),
             has_upserts: steps.iter().any(statement::is_upsert),
             summary: changes.summary(),
         };
@@ -171,6 +171,16 @@ impl EncodedBatch {
     fn rely_on_omissions(&mut self, table: &Arc<Table>) {
         self.with_omissions.insert(table.oid.0, Arc::clone(table));
     }
+}
+
+/// Returns the distinct statements whose parameters these runs send.
+fn parameter_types_of(runs: &[Run<'_>]) -> Vec<ParameterTypes> {
+    let mut used = BTreeSet::new();
+    for run in runs {
+        let all = &run.step.table_changes.table.parameter_types;
+        used.extend(all.iter().filter(|types| run.columns.contains(&types.first_column)));
+    }
+    used.into_iter().cloned().collect()
 }
 
 /// Splits a step into runs. Upserts that differ only in the `kept` columns share one.

@@ -12,22 +12,24 @@
 // Some shared code serves only `verify`. The build with that feature still reports what is really unused.
 #![cfg_attr(not(feature = "verify"), allow(dead_code, unused_imports))]
 
-pub mod store;
-
+mod partitions;
 mod quote;
+mod types;
+mod value;
+
+pub mod store;
 
 mod catalog;
 mod changes;
-
-mod value;
+mod parameter_types;
 
 mod block;
+mod custom_sql;
 mod encode;
+mod execute;
 mod parsing;
 mod statement;
 
-mod custom_sql;
-mod parameter_types;
 mod search;
 #[cfg(feature = "verify")]
 mod verify;
@@ -40,3 +42,6 @@ pub use sink::{TableSink, Tables};
 
 #[doc(hidden)]
 pub mod internal;
+
+#[cfg(test)]
+mod layer_check;

@@ -13,7 +13,6 @@ use oncesink_engine::{Class, Failure};
 use oncesink_sql::internal::dialect::{POSTGRES, SqlTokenKind};
 use sqlx::{AssertSqlSafe, Executor, Row};
 
-use crate::changes::Run;
 use crate::quote::literal;
 use crate::store::Tx;
 
@@ -96,16 +95,6 @@ pub(crate) async fn restoring_query(tx: &mut Tx) -> Result<String, sqlx::Error> 
         SELECT format('SELECT FROM set_config(''role'', %L, true) AS r, set_config(''search_path'', %L, true) AS p',
                       current_setting('role'), current_setting('search_path'))";
     tx.sql().fetch_one(QUERY).await?.try_get(0)
-}
-
-/// Returns the distinct statements whose parameters these runs send.
-pub(crate) fn used_by(runs: &[Run<'_>]) -> Vec<ParameterTypes> {
-    let mut used = BTreeSet::new();
-    for run in runs {
-        let all = &run.step.table_changes.table.parameter_types;
-        used.extend(all.iter().filter(|types| run.columns.contains(&types.first_column)));
-    }
-    used.into_iter().cloned().collect()
 }
 
 /// Fails with `StaleCatalog` if a statement has other parameter types now. It takes one round trip, unless

@@ -7,16 +7,13 @@
 use oncesink_engine::{Class, DataError, Failure, Reason, SinkError};
 use oncesink_sql::plan::Table as _;
 
-use crate::catalog::{ScalarType, Table};
+use crate::catalog::Table;
 use crate::changes::Run;
 use crate::statement::{RowSource, WriteStatement};
+use crate::types::ScalarType;
 
 /// The SQLSTATE invalid_text_representation.
 const INVALID_TEXT: &str = "22P02";
-
-pub(crate) fn has_parsed_values(run: &Run<'_>) -> bool {
-    run.columns.iter().any(|column| run.step.table_changes.table.cast(*column).is_some())
-}
 
 /// Returns a statement for each column of a run whose values the server parses.
 pub(crate) fn checks(run: &Run<'_>) -> Vec<WriteStatement> {

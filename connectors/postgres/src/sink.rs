@@ -15,7 +15,7 @@ use sqlx::AssertSqlSafe;
 
 use crate::catalog::{self, RequiredOperations, Table};
 use crate::encode::EncodedBatch;
-use crate::store::{Tx, exposure};
+use crate::store::Tx;
 use crate::{custom_sql, search, write};
 
 /// A sink that writes records to Postgres tables, with the options of a configuration file.
@@ -44,7 +44,7 @@ impl Database for Postgres {
         let operations = RequiredOperations::from_section(options);
         let mut table = catalog::read(tx, name, section, operations).await?;
 
-        exposure::require_private_tables(tx, &table).await?;
+        catalog::require_private_tables(tx, &table).await?;
 
         let key = if options.key().is_empty() { &table.primary } else { options.key() };
         if key.is_empty() && matches!(options.mode(), Mode::Upsert | Mode::Update) {

@@ -7,7 +7,8 @@ use oncesink_sql::plan::{Column, Mapping, TableMappingSection, TopicMappings};
 use sqlx::postgres::types::Oid;
 
 use crate::Tables;
-use crate::catalog::{BUILT_IN, ColumnType, MoneyFormat, ScalarType, ServerParsedType, Table, TextSyntax};
+use crate::catalog::Table;
+use crate::types::{BUILT_IN, ColumnType, MoneyFormat, ScalarType, ServerParsedType, TextSyntax};
 use crate::value;
 
 /// The name, OID and modifier of some types that have a modifier.

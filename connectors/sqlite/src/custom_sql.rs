@@ -6,8 +6,9 @@ use oncesink_sql::plan::capability::Class;
 use oncesink_sql::statement::{NAME, Statement};
 use sqlx::{AssertSqlSafe, Executor, SqlSafeStr};
 
-use crate::catalog::{ColumnType, Table};
+use crate::catalog::Table;
 use crate::store::Tx;
+use crate::types::ColumnType;
 
 pub(crate) fn text(statement: &Statement) -> String {
     statement.text(|index| format!("?{}", index + 1))

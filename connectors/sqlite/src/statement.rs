@@ -10,9 +10,10 @@ use std::fmt::Write;
 
 use oncesink_sql::plan::{MergeRules, Mode, quote};
 
-use crate::catalog::{ColumnType, DecimalBounds, Table};
+use crate::catalog::Table;
 use crate::changes::TableChanges;
-use crate::store::MERGE_FUNCTION;
+use crate::store::{MERGE_FUNCTION, VERSION_COLLATION};
+use crate::types::{ColumnType, DecimalBounds};
 
 /// The maximum number of rows in one statement. Larger statements were measured to be slower.
 const ROWS_MAX: usize = 100;
@@ -137,9 +138,6 @@ fn assignment(table: &Table, merge: &MergeRules, column: usize, row: &str, new: 
     // An integer overflow in `abs` is the only way to make an expression fail.
     format!("{name} = CASE WHEN {fits} THEN {exact} ELSE abs({}) END", i64::MIN)
 }
-
-/// The collation that orders versions in text columns. Every session registers it.
-pub(crate) const VERSION_COLLATION: &str = "oncesink_version";
 
 /// Returns the condition that the version `new` is not older than the stored one.
 fn not_older(table: &Table, column: usize, row: &str, new: &str) -> String {

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use oncesink_sql::plan::{Column, Mapping, TableMappingSection, TopicMappings};
 
 use crate::Tables;
-use crate::catalog::{ColumnType, NAMES, Table, UniqueIndex};
+use crate::catalog::{Table, UniqueIndex};
+use crate::types::{ColumnType, NAMES};
 
 /// Additional types that have a length or a precision.
 const BOUNDED: [&str; 5] = ["DECIMAL(12,2)", "VARCHAR(3)", "BLOB(3)", "TIME(3)", "TIMESTAMP(0)"];

@@ -14,10 +14,11 @@ use oncesink_sql::internal::verify::{RowVisitor, TableRules, VerifiableDatabase}
 use oncesink_sql::plan::{AcceptedValueKind, Changes, quote};
 use sqlx::{AssertSqlSafe, Executor, Row};
 
-use crate::catalog::{ColumnType, Table, read_objects};
+use crate::catalog::{Table, read_objects};
 use crate::changes::BatchChanges;
 use crate::sink::Sqlite;
 use crate::store::{self, HASH_FUNCTION, Tx};
+use crate::types::ColumnType;
 use crate::write;
 
 /// The number of arguments for one call of a function, which SQLite limits.

@@ -4,8 +4,9 @@
 use oncesink_sql::internal::definition;
 use oncesink_sql::internal::dialect::{ColumnAttributes, MYSQL};
 
+use super::Table;
 use super::unique::exact_collation;
-use super::{Collation, ColumnType, Table};
+use crate::types::{Collation, ColumnType};
 
 /// Returns no attributes for a table that was only declared in a file.
 pub(super) fn of(table: &Table, column: usize) -> ColumnAttributes {

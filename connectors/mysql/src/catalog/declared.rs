@@ -5,7 +5,8 @@ use oncesink_sql::internal::dialect::MYSQL;
 use oncesink_sql::internal::offline::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
 use oncesink_sql::plan::AcceptedValueKind;
 
-use super::{ColumnType, Table, UniqueIndex};
+use super::{Table, UniqueIndex};
+use crate::types::ColumnType;
 use crate::value::WireType;
 
 /// The MySQL type rules for commands that map records without a database.
@@ -71,7 +72,7 @@ fn kind(of: &DeclaredType) -> Option<ColumnType> {
     });
     let sign = if of.name.contains(" unsigned") || of.name.contains(" zerofill") { " unsigned" } else { "" };
 
-    ColumnType::from_declared(&super::kind::CatalogColumnType {
+    ColumnType::from_declared(&crate::types::CatalogColumnType {
         name,
         full: &format!("{name}{}{sign}", of.list()),
         characters: Some(length),

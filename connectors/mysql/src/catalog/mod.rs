@@ -9,10 +9,8 @@
 
 mod attributes;
 mod behaviour;
-mod charset;
 pub(crate) mod declared;
 mod delete_action;
-mod kind;
 mod named_tables;
 mod nontransactional;
 mod objects;
@@ -34,11 +32,7 @@ use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, Mode, TypedValue};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
-pub(crate) use charset::{Collation, trimmed};
 pub(crate) use delete_action::{delete_action, grant_for_foreign_keys};
-#[cfg(feature = "testing")]
-pub(crate) use kind::{CatalogColumnType, NAMES};
-pub(crate) use kind::{ColumnType, DecimalBounds, TextColumn};
 pub(crate) use named_tables::find_tables;
 pub(crate) use nontransactional::check_written_table;
 pub(crate) use objects::{disabled_actions, hidden_triggers, read_objects, wasted_ids};
@@ -51,20 +45,23 @@ pub(crate) use time_zone::with_time_zone;
 pub(crate) use triggers::{CatalogTrigger, runs_user_code};
 pub(crate) use unique::UniqueIndex;
 
-use crate::custom_sql::PARAMETER_TYPE;
 use crate::quote;
+use crate::types::{CASE_INSENSITIVE, ColumnType, NAMES};
 use crate::value::{self, WireType};
+
+/// The type name of the columns that stand for parameters.
+pub(crate) const PARAMETER_TYPE: &str = "(a parameter)";
 
 /// Lists the supported column types with the values that they accept, for the test of the documentation. The
 /// names and the order match the documentation.
 pub fn column_types() -> impl Iterator<Item = (&'static str, plan::AcceptedValueKind)> {
-    kind::NAMES.into_iter()
+    NAMES.into_iter()
 }
 
 /// Lists the known case-insensitive collations. We assume that they treat two different simple ASCII
 /// characters as equal only if those differ in case. A test checks that assumption.
 pub fn folded_collations() -> impl Iterator<Item = &'static str> {
-    charset::CASE_INSENSITIVE.into_iter()
+    CASE_INSENSITIVE.into_iter()
 }
 
 /// The description of a MySQL or MariaDB table that a sink writes to.

@@ -4,8 +4,9 @@
 use oncesink_sql::internal::definition;
 use oncesink_sql::internal::dialect::MYSQL;
 
-use super::{ColumnType, Table};
+use super::Table;
 use crate::quote;
+use crate::types::ColumnType;
 
 /// How an omitted value can be written for each column of a table.
 #[derive(Clone, Debug, Default)]

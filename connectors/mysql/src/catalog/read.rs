@@ -10,14 +10,14 @@ use oncesink_sql::plan::{self, AcceptedValueKind, Column, Mode, TableMappingSect
 use sqlx::mysql::MySqlRow;
 use sqlx::{AssertSqlSafe, Executor, Row, SqlSafeStr};
 
-use super::kind::CatalogColumnType;
 use super::nontransactional::{self, SqlOperation};
 use super::omissions::Omissions;
-use super::{CatalogTrigger, ColumnType, Table, UniqueIndex, behaviour};
+use super::{CatalogTrigger, Table, UniqueIndex, behaviour};
 use crate::error_numbers::{ER_COLUMNACCESS_DENIED_ERROR, ER_TABLEACCESS_DENIED_ERROR};
 use crate::quote;
 use crate::store::script::{Command, Reply};
 use crate::store::{Tx, replication};
+use crate::types::{CatalogColumnType, ColumnType};
 use crate::value::WireType;
 
 /// A query for the current database and account, the case sensitivity of table names, and whether 0 is a

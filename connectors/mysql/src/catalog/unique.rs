@@ -7,8 +7,9 @@
 use oncesink_engine::internal::names;
 use oncesink_sql::plan::{self, Mode};
 
-use super::{ColumnType, Table};
+use super::Table;
 use crate::quote;
+use crate::types::ColumnType;
 
 /// A unique index or the primary key of a table.
 #[derive(Clone, Debug, PartialEq, Eq)]

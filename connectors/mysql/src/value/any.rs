@@ -3,7 +3,7 @@
 use oncesink_sql::value::{self, ColumnReadOptions, ConversionError, TextColumnLimits};
 
 use super::number;
-use crate::catalog::DecimalBounds;
+use crate::types::DecimalBounds;
 
 const NUMBER: u8 = b'n';
 const TEXT: u8 = b't';

@@ -21,7 +21,7 @@ use oncesink_engine::Reason;
 use oncesink_sql::plan::Cell;
 use oncesink_sql::value::{self, ColumnReadOptions, ConversionError};
 
-use crate::catalog::ColumnType;
+use crate::types::ColumnType;
 
 pub(crate) use wire::{EncodedParameter, PARAMETER_BYTES, WireType};
 

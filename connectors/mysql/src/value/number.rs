@@ -8,7 +8,7 @@ use oncesink_engine::Reason;
 use oncesink_sql::value::{self, ConversionError, Decimal};
 
 use super::out_of_range;
-use crate::catalog::DecimalBounds;
+use crate::types::DecimalBounds;
 
 pub(super) fn signed(value: i64, out: &mut Vec<u8>) {
     // Flip the sign bit, so that the bytes sort in numeric order.

@@ -1,7 +1,7 @@
 //! Tests the encoded forms of values. The integration tests check how a real server reads them.
 
 use super::*;
-use crate::catalog::DecimalBounds;
+use crate::types::DecimalBounds;
 
 /// Returns the text that is sent for a value, or the reason code of its error.
 fn text(kind: &ColumnType, raw: &str) -> String {

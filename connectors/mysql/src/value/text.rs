@@ -6,7 +6,7 @@
 use oncesink_engine::Reason;
 use oncesink_sql::value::{ConversionError, TextColumnLimits, ValueInterpretation};
 
-use crate::catalog::{ColumnType, TextColumn, trimmed};
+use crate::types::{ColumnType, TextColumn, trimmed};
 
 pub(super) fn text(
     column: &TextColumn,

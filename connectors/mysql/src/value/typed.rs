@@ -7,7 +7,7 @@ use oncesink_sql::plan::TypedValue;
 use oncesink_sql::value::{ScaledDecimal, TextColumnLimits, cut};
 
 use super::{number, text, time};
-use crate::catalog::{ColumnType, DecimalBounds};
+use crate::types::{ColumnType, DecimalBounds};
 
 pub(crate) fn encode(kind: &ColumnType, value: TypedValue<'_>, out: &mut Vec<u8>) -> Option<()> {
     match (value, kind) {

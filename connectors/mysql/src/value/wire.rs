@@ -5,7 +5,7 @@ use sqlx::error::BoxDynError;
 use sqlx::mysql::MySqlTypeInfo;
 use sqlx::{Encode, MySql, Type};
 
-use crate::catalog::ColumnType;
+use crate::types::ColumnType;
 
 /// The MySQL protocol type in which a column's values are sent. The server converts it to the column's type,
 /// which is exact for every value that we accept.

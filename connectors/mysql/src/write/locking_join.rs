@@ -7,8 +7,9 @@
 use oncesink_sql::internal::sink::StepRow;
 
 use super::sql_builder::{SqlBuilder, name};
-use crate::catalog::{ColumnType, unique};
+use crate::catalog::unique;
 use crate::changes::TableChanges;
+use crate::types::ColumnType;
 use crate::{equal_keys, quote};
 
 /// The maximum number of keys in one join.

@@ -12,11 +12,12 @@ use oncesink_sql::internal::toml_key;
 use super::script::Script;
 use super::sql_builder::{SqlBuilder, name};
 use super::{by_key, locking_join};
-use crate::catalog::{ColumnType, Table, unique};
+use crate::catalog::{Table, unique};
 use crate::changes::{Step, TableChanges};
 use crate::error_numbers::ER_DUP_ENTRY;
 use crate::quote;
 use crate::store::classify;
+use crate::types::ColumnType;
 
 /// SQL has no function that raises an error, so the comparison overflows this number, which the server's
 /// message then quotes.

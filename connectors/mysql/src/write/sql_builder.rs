@@ -9,9 +9,10 @@ use oncesink_sql::internal::dialect::MYSQL_TEXT_FUNCTIONS;
 use oncesink_sql::internal::sink::StepRow;
 use oncesink_sql::internal::text_version;
 
-use crate::catalog::{ColumnType, Table};
+use crate::catalog::Table;
 use crate::changes::TableChanges;
 use crate::store::script::Command;
+use crate::types::ColumnType;
 use crate::value::EncodedParameter;
 use crate::{custom_sql, quote};
 

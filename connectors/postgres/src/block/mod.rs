@@ -19,7 +19,6 @@ use oncesink_sql::internal::sink::Operation;
 use oncesink_sql::plan::RecordPosition;
 
 pub(crate) use build::BlockBuilder;
-pub(crate) use text::without_wrapper;
 
 use crate::catalog::Table;
 use crate::statement::BoundStatement;

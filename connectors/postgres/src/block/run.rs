@@ -10,9 +10,9 @@ use sqlx::{AssertSqlSafe, Executor, Row};
 
 use super::text::BlockText;
 use super::{Block, StepStatement};
+use crate::execute::{failed, note_rejected_lock, query};
 use crate::parsing;
 use crate::store::{CaughtError, Tx};
-use crate::write::{failed, note_rejected_lock, query};
 
 /// The errors of each reported step, by its subscript. A step without errors has not found its row.
 type Report = BTreeMap<i32, Vec<CaughtError>>;

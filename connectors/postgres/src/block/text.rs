@@ -12,7 +12,9 @@ use super::{Block, Input, StepStatement};
 use crate::catalog::Table;
 use crate::statement::replanning;
 use crate::statement::single_row::{self, RowCommands};
+use crate::store::classify::without_wrapper;
 
+/// [`without_wrapper`] recognizes a block by the first line.
 const VARIABLES: &str = "#variable_conflict use_column
 DECLARE oncesink_values refcursor := 'oncesink_values'; oncesink_arrays refcursor := 'oncesink_arrays';
 oncesink_report refcursor := 'oncesink_report'; oncesink_missing int[] := '{}'; oncesink_array record;
@@ -40,14 +42,6 @@ oncesink_end := oncesink_at - 1; oncesink_at := oncesink_start;
 END; END; END LOOP;
 IF oncesink_raised <> '{}' THEN RAISE LOG 'oncesink: rows were rejected with these messages: %', oncesink_raised; END IF;
 OPEN oncesink_report FOR SELECT * FROM unnest(oncesink_failed || oncesink_missing, oncesink_errors);";
-
-/// Returns the context of an error without the lines about the constant DO that runs a block.
-pub(crate) fn without_wrapper(context: &str) -> &str {
-    match context.rsplit_once("DO '#variable_conflict use_column") {
-        Some((inner, _)) => inner.rsplit_once('\n').map_or("", |(lines, _)| lines),
-        None => context,
-    }
-}
 
 /// The text of a block.
 pub(super) struct BlockText {

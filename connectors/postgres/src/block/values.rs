@@ -6,8 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::catalog::{ColumnType, ScalarType, Table};
+use crate::catalog::Table;
 use crate::statement::{BinaryParameter, BoundStatement, StatementReuse, append_cell};
+use crate::types::{ColumnType, ScalarType};
 
 /// The place of a column that the row omits. Like [`NULL`], it is outside every pool, and so reads as NULL.
 pub(super) const OMITTED: i32 = 0;

@@ -5,7 +5,7 @@ use oncesink_sql::internal::sink::NewRowRules;
 use sqlx::{AssertSqlSafe, Row};
 
 use super::Table;
-use super::partitions::{partitions_of, relation_for_printing};
+use crate::partitions::{partitions_of, relation_for_printing};
 use crate::store::Tx;
 
 /// `$1` is the table, and `$2` says whether the store is in replica mode. Columns are matched by name, because

@@ -3,8 +3,10 @@
 use oncesink_sql::internal::dialect::POSTGRES;
 use oncesink_sql::internal::offline::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
 
-use super::kind::BUILT_IN;
-use super::{ColumnType, MoneyFormat, NumericBounds, ScalarType, ServerParsedType, Table, TextSyntax};
+use super::Table;
+use crate::types::{
+    BUILT_IN, ColumnType, MoneyFormat, NumericBounds, ScalarType, ServerParsedType, TextSyntax,
+};
 use crate::value;
 
 /// The Postgres type rules for commands that map records without a database.

@@ -18,7 +18,7 @@ pub(crate) const INDEXED_COLUMNS: &str = "FROM pg_catalog.pg_attribute AS a \
 /// Lists the distinct sets of columns on which an heir of the table `$1` has a unique index. With `$2`, it
 /// leaves out the heirs that this transaction has created, which it knows by their lock.
 ///
-/// Each step finds a whole level, as in [`partitions_of`](super::partitions_of).
+/// Each step finds a whole level, as in [`partitions_of`](crate::partitions::partitions_of).
 const HEIR_KEYS: &str = "
     WITH RECURSIVE levels (oids) AS (
         SELECT ARRAY[$1::oid] WHERE NOT EXISTS (

@@ -16,16 +16,13 @@ mod fingerprint;
 pub(crate) mod heirs;
 mod hidden_rows;
 mod identity;
-mod kind;
 mod named_tables;
 mod objects;
 mod obstacles;
 mod omission;
-mod partitions;
 mod read;
 mod requirements;
 mod sequence;
-mod syntax;
 mod time_zone;
 mod triggers;
 mod types;
@@ -50,24 +47,21 @@ pub(crate) use delete_action::delete_action;
 pub(crate) use fingerprint::{FINGERPRINTS, TableFingerprint, fingerprints};
 pub(crate) use hidden_rows::may_hide_rows;
 pub(crate) use identity::check_replica_identity;
-#[cfg(feature = "testing")]
-pub(crate) use kind::BUILT_IN;
-pub(crate) use kind::{IntervalBounds, IntervalField, NumericBounds, ScalarType};
 pub(crate) use named_tables::find_tables;
 pub(crate) use objects::{read_objects, refuse_deferrable_key};
-pub(crate) use obstacles::{ALLOWED_COMMANDS, add_missing_permissions};
+pub(crate) use obstacles::add_missing_permissions;
 pub(crate) use omission::omissions;
-pub(crate) use partitions::partitions_of;
 pub(crate) use read::{check_written_table, free_table_name, read};
-pub(crate) use requirements::RequiredOperations;
+pub(crate) use requirements::{RequiredOperations, require_private_tables};
 pub(crate) use sequence::SequenceColumn;
-pub(crate) use syntax::{GeometricShape, MoneyFormat, ServerParsedType, TextSyntax};
 pub(crate) use time_zone::{statement_with_time_zone, with_time_zone};
 pub(crate) use triggers::with_user_triggers;
-pub(crate) use types::{ColumnType, TextCast, TypeCatalog};
+pub(crate) use types::TypeCatalog;
 pub(crate) use user_code::{may_run_queries, runs_user_code};
 
 use crate::parameter_types::ParameterTypes;
+use crate::partitions::partitions_of;
+use crate::types::{BUILT_IN, ColumnType, ScalarType, TextCast};
 use crate::value;
 
 /// Lists the supported column types with the values that they accept, for the test of the documentation. The
@@ -81,7 +75,7 @@ pub fn column_types() -> impl Iterator<Item = (&'static str, plan::AcceptedValue
         ("a domain", plan::AcceptedValueKind::Plain),
         ("an array", plan::AcceptedValueKind::Plain),
     ];
-    let built_in = kind::BUILT_IN.iter().filter_map(|(name, oid)| {
+    let built_in = BUILT_IN.iter().filter_map(|(name, oid)| {
         // `citext` comes from an extension, so it has no fixed OID.
         let kind = if *name == "citext" {
             Some(ScalarType::Citext)
@@ -103,7 +97,7 @@ pub struct Table {
     /// type, modifier, collation, nullability and generation.
     pub(crate) fingerprint: String,
     /// Set if this describes a custom statement from the configuration instead of a table.
-    pub(crate) statement: Option<crate::custom_sql::CustomStatement>,
+    pub(crate) statement: Option<CustomStatement>,
     /// The types on which the parameter columns rely, for the custom statement or for each expression.
     pub(crate) parameter_types: Vec<ParameterTypes>,
 
@@ -181,6 +175,14 @@ pub struct Table {
     /// The columns that shared upserts have kept so far. Later ones name all of them, so that their text does
     /// not depend on the rare fields that a batch happens to have.
     pub(crate) kept_columns: Arc<std::sync::Mutex<BTreeSet<usize>>>,
+}
+
+/// A custom statement in PL/pgSQL, with variables in place of its parameters.
+#[derive(Clone, Debug)]
+pub(crate) struct CustomStatement {
+    pub(crate) sql: String,
+    /// Whether a record is bad if the statement matches no row.
+    pub(crate) needs_row: bool,
 }
 
 impl Table {

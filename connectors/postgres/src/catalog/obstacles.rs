@@ -6,17 +6,7 @@ use oncesink_sql::internal::replica::{SqlCommand, TableObject};
 use super::Table;
 use crate::quote;
 use crate::store::Tx;
-
-/// Returns our role, and the commands of the policies that can let it access a row. A restrictive policy
-/// allows nothing by itself, and a policy without USING allows only new rows. The role 0 is PUBLIC.
-pub(crate) const ALLOWED_COMMANDS: &str = "
-    SELECT current_user::text, ARRAY(
-        SELECT CASE WHEN p.polqual IS NULL THEN 'a' ELSE p.polcmd::text END
-          FROM pg_catalog.pg_policy p
-         WHERE p.polrelid = $1 AND p.polpermissive
-           AND (p.polqual IS NOT NULL OR (p.polwithcheck IS NOT NULL AND p.polcmd IN ('a', '*')))
-           AND EXISTS (SELECT FROM UNNEST(p.polroles) AS r (oid)
-                        WHERE CASE WHEN r.oid = 0 THEN true ELSE pg_has_role(r.oid, 'USAGE') END))";
+use crate::store::policies::ALLOWED_COMMANDS;
 
 /// Each command, with its value of `pg_policy.polcmd` and the clause that its policy needs.
 const COMMANDS: [(SqlCommand, &str, &str); 4] = [

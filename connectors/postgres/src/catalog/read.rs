@@ -21,7 +21,7 @@ use super::triggers::{self, TRIGGERS, with_user_triggers};
 use super::types::TypeCatalog;
 use super::user_code::{REACHED_TABLES, RUNS_USER_CODE};
 use super::{Table, fingerprint, partitions_of};
-use crate::store::{IDENTIFIER_MAX, Tx, exposure};
+use crate::store::{IDENTIFIER_MAX, Tx};
 use crate::value;
 
 /// Finds a relation by its name, together with our privileges on it. [`relation_query`] lists the parameters.
@@ -193,7 +193,7 @@ pub(crate) async fn check_written_table(
     check_durability(&table, &relation)?;
 
     let name = oncesink_sql::plan::Table::display(&table);
-    exposure::require_private_tables(tx, &table).await?;
+    super::require_private_tables(tx, &table).await?;
     super::obstacles::add_missing_policies(tx, &mut table).await?;
     require_policies(&name, &table.objects, |command| written.commands.contains(&command))?;
     Ok(Some(name))

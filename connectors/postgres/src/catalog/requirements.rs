@@ -9,6 +9,7 @@ use sqlx::postgres::PgRow;
 
 use super::Table;
 use crate::quote;
+use crate::store::{Tx, exposure};
 
 /// The SQL operations that a mapping performs on its table.
 #[derive(Clone, Copy, Debug, Default)]
@@ -179,4 +180,12 @@ fn check_rules_and_privileges(
         table,
         &format!("does not let role {role} write. GRANT {privileges} ON {} TO {role_sql}", table.sql()),
     ))
+}
+
+/// Fails if the table has row-level security, and our own tables let a role get around it.
+pub(crate) async fn require_private_tables(tx: &mut Tx, table: &Table) -> Result<(), Failure> {
+    if !table.restricts_roles {
+        return Ok(());
+    }
+    exposure::require_private_tables(tx, table.oid, &format!("{}.{}", table.schema, table.name)).await
 }

@@ -7,13 +7,13 @@
 
 use std::collections::HashMap;
 
-use crate::store::Tx;
 use sqlx::Row;
 use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
 
-use super::{MoneyFormat, ScalarType, ServerParsedType, TextSyntax};
 use crate::quote;
+use crate::store::Tx;
+use crate::types::{ColumnType, FIRST_USER_OID, MoneyFormat, ScalarType, ServerParsedType, TextSyntax};
 
 /// Lists the given types together with their base types and element types. Other types that have elements,
 /// such as `point` and `oidvector`, do not count as arrays. `citext` is recognized only if it belongs to its
@@ -36,61 +36,6 @@ const TYPES: &str = "
       FROM pg_catalog.pg_type t JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace
      WHERE t.oid = ANY (ARRAY(SELECT oid FROM needed))";
 
-/// The Postgres type in which a column's values are sent. For a domain, this is the base type. The domain's
-/// constraints then apply when the row is written.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ColumnType {
-    /// The type of the value, or of its elements if it is an array.
-    pub(crate) kind: ScalarType,
-    /// For an array, the OID of the element type, which the binary format includes.
-    pub(crate) element: Option<u32>,
-    /// The OID of the type.
-    pub(crate) oid: u32,
-    /// The OID of the corresponding array type, or 0 if there is none. An array type has none, because an
-    /// array of arrays is just an array with more dimensions.
-    pub(crate) array_oid: u32,
-    /// The qualified SQL name without a modifier. A user-defined type also has its OID in a comment.
-    pub(crate) sql: String,
-    /// Set if the server parses the values. The other fields then describe `text`.
-    pub(crate) cast: Option<TextCast>,
-}
-
-/// The type to which a statement casts the text of a value.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TextCast {
-    /// The type in SQL. It is never a domain and has no modifier, because an explicit cast may truncate a
-    /// value where the assignment to the column rejects it.
-    pub(crate) sql: String,
-    /// The type's equality operator, which need not be on the search path.
-    pub(crate) equals: String,
-}
-
-impl ColumnType {
-    /// Returns whether this is an array whose elements have a user-defined type.
-    pub(super) fn has_user_defined_element(&self) -> bool {
-        self.element.is_some_and(|oid| oid >= FIRST_USER_OID)
-    }
-
-    /// Returns the SQL name of the type that a value has once the server has parsed it.
-    pub(crate) fn stored_sql(&self) -> &str {
-        self.cast.as_ref().map_or(&self.sql, |cast| &cast.sql)
-    }
-
-    /// Returns the type for values that are sent as text and cast to the type with this name in SQL.
-    pub(crate) fn parsed(parsed: ServerParsedType, schema: &str, sql: String) -> Self {
-        const TEXT: u32 = 25;
-        const TEXT_ARRAY: u32 = 1009;
-        Self {
-            kind: ScalarType::Parsed(parsed),
-            element: None,
-            oid: TEXT,
-            array_oid: TEXT_ARRAY,
-            sql: "pg_catalog.text".to_owned(),
-            cast: Some(TextCast { sql, equals: format!("OPERATOR({}.=)", quote::identifier(schema)) }),
-        }
-    }
-}
-
 /// A row of [`TYPES`].
 #[derive(Debug)]
 struct TypeEntry {
@@ -106,9 +51,6 @@ struct TypeEntry {
     /// Whether the type belongs to an extension whose types are recognized by their names.
     is_known_extension: bool,
 }
-
-/// The first OID that is assigned to user-defined objects (`FirstNormalObjectId`).
-const FIRST_USER_OID: u32 = 16_384;
 
 impl TypeEntry {
     /// Returns the SQL name of the type. A user-defined type can be replaced by another with the same name.

@@ -3,8 +3,9 @@
 use oncesink_sql::internal::sink::StepRow;
 
 use super::{BinaryParameter, BoundStatement, PARAMETERS_MAX, StatementReuse, by_key, partitioned};
-use crate::catalog::{ColumnType, Table};
+use crate::catalog::Table;
 use crate::changes::TableChanges;
+use crate::types::ColumnType;
 
 /// The maximum number of rows whose values are in the arrays of one statement.
 const ARRAY_ROWS_MAX: usize = 10_000;

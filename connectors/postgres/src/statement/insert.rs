@@ -2,10 +2,10 @@
 
 use oncesink_sql::plan::Mode;
 
-use super::{RowSource, WriteStatement, append_cell, by_key, expression};
+use super::{RowSource, WriteStatement, append_cell, by_key, expression, has_parsed_values};
 use crate::catalog::Table;
 use crate::changes::Run;
-use crate::{parsing, quote};
+use crate::quote;
 
 /// The header of a binary COPY: the signature, no flags and no extension. See "Binary Format" in the Postgres
 /// documentation of COPY.
@@ -22,7 +22,7 @@ pub(super) fn is_worth_a_copy(run: &Run<'_>) -> bool {
         && table_changes.mode == Mode::Insert
         && !table_changes.table.row_security
         && !table_changes.changes.merge().has_expressions()
-        && !parsing::has_parsed_values(run)
+        && !has_parsed_values(run)
 }
 
 pub(super) fn copy(run: &Run<'_>) -> WriteStatement {

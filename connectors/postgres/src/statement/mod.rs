@@ -83,6 +83,11 @@ pub(crate) fn is_self_referential(run: &Run<'_>) -> bool {
     run.rows.len() > 1 && table.behaviour.may_refer_to(table)
 }
 
+/// Returns whether the server parses the text of some column of a run.
+pub(crate) fn has_parsed_values(run: &Run<'_>) -> bool {
+    run.columns.iter().any(|column| run.step.table_changes.table.cast(*column).is_some())
+}
+
 /// Returns the statements for a whole run, or `None` if it can only be written row by row.
 pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     let table = &*run.step.table_changes.table;

@@ -14,8 +14,9 @@ use oncesink_sql::internal::sink::StepRow;
 
 use super::by_key::{self, column_of};
 use super::{BinaryParameter, append_cell};
-use crate::catalog::{ColumnType, ScalarType, Table};
+use crate::catalog::Table;
 use crate::changes::TableChanges;
+use crate::types::{ColumnType, ScalarType};
 
 /// Up to this many values of a column are listed. The planner examines each of them for each partition that
 /// remains, so more values are replaced by their range.

@@ -214,9 +214,18 @@ enum ErrorContext {
     Nested,
 }
 
+/// Returns the context of an error without the lines about the constant DO that runs a block of
+/// single-row statements.
+pub(crate) fn without_wrapper(context: &str) -> &str {
+    match context.rsplit_once("DO '#variable_conflict use_column") {
+        Some((inner, _)) => inner.rsplit_once('\n').map_or("", |(lines, _)| lines),
+        None => context,
+    }
+}
+
 impl ErrorContext {
     fn from_error(error: &driver::ServerError) -> Self {
-        match error.context.as_deref().map(crate::block::without_wrapper) {
+        match error.context.as_deref().map(without_wrapper) {
             // The text of dynamic SQL may be built from values.
             Some(context) if context.contains("EXECUTE") => Self::Nested,
             _ if error.has_position => Self::Text,

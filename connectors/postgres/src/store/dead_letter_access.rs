@@ -13,8 +13,8 @@ use sqlx::PgConnection;
 use sqlx::postgres::types::Oid;
 
 use super::check::full_policy;
+use super::policies::ALLOWED_COMMANDS;
 use super::{Postgres, unnamed};
-use crate::catalog::ALLOWED_COMMANDS;
 
 /// Returns the table of dead letters, whether it has row-level security, and whether that applies to our role.
 const LETTERS: &str = "

@@ -12,7 +12,6 @@ use sqlx::postgres::types::Oid;
 
 use super::control_transaction::ControlTransaction;
 use super::{Tx, unnamed};
-use crate::catalog::Table;
 
 /// Lists each such role with its tables. Our view counts too, because rows can be deleted through it. The
 /// columns of dead letters that monitoring needs do not count.
@@ -83,18 +82,13 @@ pub(super) async fn warning(control: &mut ControlTransaction) -> Result<Option<S
     }))
 }
 
-/// Fails if our tables let a role get around the row-level security of a target table.
-pub(crate) async fn require_private_tables(tx: &mut Tx, target: &Table) -> Result<(), Failure> {
-    if !target.restricts_roles {
-        return Ok(());
-    }
-
+/// Fails if our tables let a role get around the row-level security of the target table `name`.
+pub(crate) async fn require_private_tables(tx: &mut Tx, target: Oid, name: &str) -> Result<(), Failure> {
     let names = tx.names();
-    let Some(Exposure { roles, revocations }) = find(tx.sql(), &names, Some(target.oid)).await? else {
+    let Some(Exposure { roles, revocations }) = find(tx.sql(), &names, Some(target)).await? else {
         return Ok(());
     };
 
-    let name = format!("{}.{}", target.schema, target.name);
     Err(Failure::configuration(format!(
         "table {name} has row-level security, but public or default privileges let roles that are subject to it \
          read its records among the dead letters, or change oncesink's tables: {roles}. Grant the monitoring \

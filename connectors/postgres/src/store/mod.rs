@@ -63,6 +63,7 @@ mod advice;
 mod check;
 mod dead_letter_access;
 pub(crate) mod exposure;
+pub(crate) mod policies;
 pub(crate) mod storage;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -7,7 +7,7 @@ use sqlx::{PgConnection, Row};
 
 use super::tx::Tx;
 use super::unnamed;
-use crate::catalog::partitions_of;
+use crate::partitions::partitions_of;
 
 /// Whether a relation stores its rows as durably as the offsets table does.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -11,7 +11,7 @@ use oncesink_sql::value::{ColumnReadOptions, ConversionError, ValueInterpretatio
 use serde_json::value::RawValue;
 
 use super::{non_finite, scalar};
-use crate::catalog::ScalarType;
+use crate::types::ScalarType;
 
 /// The maximum number of dimensions of a Postgres array (`MAXDIM`).
 const DIMENSIONS_MAX: usize = 6;

@@ -7,7 +7,7 @@
 use oncesink_engine::Reason;
 use oncesink_sql::value::ConversionError;
 
-use crate::catalog::{IntervalBounds, IntervalField};
+use crate::types::{IntervalBounds, IntervalField};
 
 const SECOND: i128 = 1_000_000;
 const MINUTE: i128 = 60 * SECOND;

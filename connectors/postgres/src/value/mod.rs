@@ -17,7 +17,7 @@ use oncesink_sql::plan::capability::Class;
 use oncesink_sql::plan::{AcceptedValueKind, Cell, ColumnTypeDetail, NonFinite};
 use oncesink_sql::value::{self, ColumnReadOptions, ConversionError, TextColumnLimits};
 
-use crate::catalog::{ColumnType, ScalarType, ServerParsedType, TextSyntax};
+use crate::types::{ColumnType, ScalarType, ServerParsedType, TextSyntax, class_of_one};
 
 /// The time from the Unix epoch to the Postgres epoch, 2000-01-01, in days and in microseconds.
 const DAYS: i64 = 10_957;
@@ -174,36 +174,6 @@ pub(crate) fn class(column_type: &ColumnType) -> Option<Class> {
         Some(_) if column_type.element.is_some() => Some(Class::Array),
         class => class,
     }
-}
-
-/// Returns the class of a scalar type, if it has one.
-pub(crate) const fn class_of_one(kind: ScalarType) -> Option<Class> {
-    Some(match kind {
-        ScalarType::SmallInt | ScalarType::Integer | ScalarType::BigInt => Class::Integer,
-        ScalarType::Oid => Class::Unsigned,
-        ScalarType::Real | ScalarType::Double => Class::Float,
-        ScalarType::Numeric(_) => Class::Decimal,
-        ScalarType::Text
-        | ScalarType::Varchar(_)
-        | ScalarType::Char(_)
-        | ScalarType::OneByte
-        | ScalarType::Name => Class::Text,
-        ScalarType::Citext => Class::FoldedText,
-        ScalarType::Label => Class::Enum,
-        ScalarType::Bytea => Class::Bytes,
-        ScalarType::Boolean => Class::Boolean,
-        ScalarType::Uuid => Class::Uuid,
-        ScalarType::TimestampTz(_) => Class::Instant,
-        ScalarType::Timestamp(_) => Class::WallTime,
-        ScalarType::Date => Class::Date,
-        ScalarType::Time(_) => Class::TimeOfDay,
-        ScalarType::TimeTz(_) => Class::TimeWithOffset,
-        ScalarType::Interval(_) => Class::Interval,
-        ScalarType::Inet | ScalarType::Cidr | ScalarType::MacAddr | ScalarType::MacAddr8 => Class::Network,
-        ScalarType::Bit(_) | ScalarType::Varbit(_) => Class::Bits,
-        ScalarType::Json | ScalarType::Jsonb => Class::Json,
-        ScalarType::Parsed(parsed) => return parsed.class(),
-    })
 }
 
 /// Returns the properties of a type that its class does not cover.

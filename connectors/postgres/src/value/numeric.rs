@@ -7,7 +7,7 @@
 
 use oncesink_sql::value::{ConversionError, Decimal, ScaledDecimal};
 
-use crate::catalog::NumericBounds;
+use crate::types::NumericBounds;
 
 /// The maximum number of digits before the decimal point of a `numeric`.
 const INTEGER_DIGITS_MAX: i64 = 131_072;

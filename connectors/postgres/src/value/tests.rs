@@ -4,7 +4,7 @@
 use oncesink_sql::value::Zone;
 
 use super::*;
-use crate::catalog::NumericBounds;
+use crate::types::NumericBounds;
 
 fn bytes(kind: ScalarType, raw: &str) -> Result<Vec<u8>, Reason> {
     with_zone(kind, None, raw)

@@ -5,7 +5,7 @@ use oncesink_sql::plan::TypedValue;
 use oncesink_sql::value::{self, TextColumnLimits};
 
 use super::{days_since_2000, numeric, since_2000};
-use crate::catalog::ScalarType;
+use crate::types::ScalarType;
 
 #[inline(always)]
 pub(crate) fn encode(kind: &ScalarType, value: TypedValue<'_>, out: &mut Vec<u8>) -> Option<()> {

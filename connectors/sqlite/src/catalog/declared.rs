@@ -4,7 +4,8 @@ use oncesink_sql::internal::dialect::SQLITE;
 use oncesink_sql::internal::offline::{DeclaredTable, OfflineConnector, TableFactory};
 use oncesink_sql::plan::AcceptedValueKind;
 
-use super::{ColumnType, Table, UniqueIndex};
+use super::{Table, UniqueIndex};
+use crate::types::ColumnType;
 
 /// The SQLite type rules for commands that map records without a database.
 pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;

@@ -8,7 +8,6 @@ mod behaviour;
 mod clauses;
 pub(crate) mod declared;
 mod delete_action;
-mod kind;
 mod objects;
 mod read;
 mod triggers;
@@ -24,12 +23,10 @@ use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
 pub(crate) use delete_action::delete_action;
-#[cfg(feature = "testing")]
-pub(crate) use kind::NAMES;
-pub(crate) use kind::{ColumnType, DecimalBounds};
 pub(crate) use objects::read_objects;
 pub(crate) use read::{find_tables, fingerprint, free_table_name, read, schema_version};
 
+use crate::types::ColumnType;
 use crate::value;
 
 /// The description of a SQLite table that a sink writes to.

@@ -11,8 +11,9 @@ use sqlx::Row;
 use sqlx::sqlite::SqliteRow;
 
 use super::clauses::silent_conflict;
-use super::{ColumnType, Table, UniqueIndex};
+use super::{Table, UniqueIndex};
 use crate::store::Tx;
+use crate::types::ColumnType;
 
 /// Finds the table or view with exactly this name.
 const RELATION: &str = "

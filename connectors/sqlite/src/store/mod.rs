@@ -16,6 +16,7 @@ mod operable;
 mod sql_transaction;
 
 mod session;
+pub(crate) use session::VERSION_COLLATION;
 pub use session::{Session, SessionId};
 
 mod checkpoint;

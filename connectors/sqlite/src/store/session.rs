@@ -20,6 +20,9 @@ use sqlx::{ConnectOptions, Connection, Executor, Row, SqliteConnection};
 use super::ffi::LockedConnection;
 use super::is_busy;
 
+/// The collation that orders versions in text columns. Every session registers it.
+pub(crate) const VERSION_COLLATION: &str = "oncesink_version";
+
 /// The number of virtual machine steps between checks for cancellation, which is a few tenths of a
 /// millisecond.
 const PROGRESS_HANDLER_STEPS: i32 = 10_000;
@@ -232,7 +235,7 @@ fn connect_options(opening: &SessionOptions<'_>) -> SqliteConnectOptions {
         })
         // On macOS, an ordinary fsync leaves the data in the drive's cache. Other systems ignore this option.
         .pragma("fullfsync", "ON")
-        .collation(crate::statement::VERSION_COLLATION, oncesink_sql::internal::text_version::compare)
+        .collation(VERSION_COLLATION, oncesink_sql::internal::text_version::compare)
         .pragma("trusted_schema", "OFF")
         .pragma("cache_size", CACHE)
         .pragma("wal_autocheckpoint", CHECKPOINT_PAGES)

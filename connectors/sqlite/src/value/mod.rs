@@ -20,7 +20,7 @@ use sqlx::error::BoxDynError;
 use sqlx::sqlite::{SqliteArgumentsBuffer, SqliteTypeInfo};
 use sqlx::{Encode, Sqlite, Type};
 
-use crate::catalog::ColumnType;
+use crate::types::ColumnType;
 
 /// The first byte of an encoded value is its storage class. It is followed by a sortable 8-byte integer, the
 /// bits of a float, text or bytes.

@@ -6,7 +6,7 @@
 use oncesink_engine::Reason;
 use oncesink_sql::value::{self, ConversionError, Decimal};
 
-use crate::catalog::DecimalBounds;
+use crate::types::DecimalBounds;
 
 /// The number of significant decimal digits that a 64-bit float always preserves.
 const REAL_DIGITS: i64 = 15;

@@ -1,7 +1,7 @@
 //! Tests how values are bound.
 
 use super::*;
-use crate::catalog::DecimalBounds;
+use crate::types::DecimalBounds;
 
 /// Returns the bound value as a SQL literal, or the reason code of its error.
 fn bound(kind: ColumnType, raw: &str, form: &ColumnReadOptions) -> String {

@@ -5,7 +5,7 @@ use oncesink_sql::plan::TypedValue;
 use oncesink_sql::value::{self, ScaledDecimal, TextColumnLimits};
 
 use super::{TEXT, blob, integer, real, time, uuid};
-use crate::catalog::{ColumnType, DecimalBounds};
+use crate::types::{ColumnType, DecimalBounds};
 
 /// The smallest number with more digits than a real preserves.
 const REAL_BEYOND: u64 = 10_u64.pow(15);

@@ -17,7 +17,7 @@ use oncesink_sql::value::{
 use serde_json::value::RawValue;
 
 use super::storable;
-use crate::catalog::{MoneyFormat, ServerParsedType, TextSyntax};
+use crate::types::{MoneyFormat, ServerParsedType, TextSyntax};
 
 /// The maximum number of dimensions of a Postgres array (`MAXDIM`).
 const DIMENSIONS_MAX: usize = 6;

@@ -6,7 +6,7 @@ use oncesink_engine::Reason;
 use oncesink_sql::value::ConversionError;
 
 use super::{JsonMembers, base64, member, members, number};
-use crate::catalog::GeometricShape;
+use crate::types::GeometricShape;
 
 /// The WKB geometry type codes.
 const LINE_STRING: u32 = 2;

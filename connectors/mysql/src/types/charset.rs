@@ -107,7 +107,7 @@ pub(crate) enum CollationEquality {
 
 /// The collations in which simple ASCII characters are equal only if they differ just in case.
 /// Language-specific ones are left out, because they may treat letters such as v and w as equal.
-pub(super) const CASE_INSENSITIVE: [&str; 13] = [
+pub(crate) const CASE_INSENSITIVE: [&str; 13] = [
     "utf8mb4_general_ci",
     "utf8mb4_general_nopad_ci",
     "utf8mb4_unicode_ci",

@@ -294,7 +294,7 @@ mod tests {
 
     #[test]
     fn the_documented_types_and_readings_are_these() {
-        let text = include_str!("../../README.md");
+        let text = include_str!("../README.md");
         let rows =
             text.lines().skip_while(|line| !line.starts_with("| Column type | Accepted values |")).skip(2);
         let mut documented = Vec::new();

@@ -56,7 +56,7 @@ impl MoneyFormat {
     pub(crate) const DEFAULT: Self = Self { scale: 2, decimal_point: '.' };
 
     /// Reads the format from the way the server prints an amount of 1, such as `$1.00` or `1,00 €`.
-    pub(super) fn from_one(printed: &str) -> Self {
+    pub(crate) fn from_one(printed: &str) -> Self {
         let mut rest = printed.chars().skip_while(|c| *c != '1').skip(1);
         let decimal_point = rest.next().unwrap_or('.');
         Self { scale: rest.take_while(|c| *c == '0').fold(0, |zeros, _| zeros + 1), decimal_point }

@@ -21,7 +21,7 @@ pub(crate) fn partitions_of(table: &str) -> String {
 
 /// Returns an expression for the relation through which the expressions of `partition` should be printed.
 /// It is `table`, unless the two number their columns differently.
-pub(super) fn relation_for_printing(partition: &str, table: &str) -> String {
+pub(crate) fn relation_for_printing(partition: &str, table: &str) -> String {
     let columns = |relation: &str| {
         format!(
             "ARRAY(SELECT attnum || ' ' || attname FROM pg_catalog.pg_attribute

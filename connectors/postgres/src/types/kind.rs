@@ -3,6 +3,8 @@
 //! The OIDs of built-in types are the same on every server (see src/include/catalog/pg_type.dat). Type
 //! modifiers are decoded as in `format_type`.
 
+use oncesink_sql::plan::capability::Class;
+
 use super::ServerParsedType;
 
 /// The Postgres type of a scalar value or array element, with its modifier. It selects the encoder.
@@ -214,13 +216,42 @@ pub(crate) const BUILT_IN: [(&str, u32); 30] = [
     ("varbit", 1562),
 ];
 
+/// Returns the class of a scalar type, if it has one.
+pub(crate) const fn class_of_one(kind: ScalarType) -> Option<Class> {
+    Some(match kind {
+        ScalarType::SmallInt | ScalarType::Integer | ScalarType::BigInt => Class::Integer,
+        ScalarType::Oid => Class::Unsigned,
+        ScalarType::Real | ScalarType::Double => Class::Float,
+        ScalarType::Numeric(_) => Class::Decimal,
+        ScalarType::Text
+        | ScalarType::Varchar(_)
+        | ScalarType::Char(_)
+        | ScalarType::OneByte
+        | ScalarType::Name => Class::Text,
+        ScalarType::Citext => Class::FoldedText,
+        ScalarType::Label => Class::Enum,
+        ScalarType::Bytea => Class::Bytes,
+        ScalarType::Boolean => Class::Boolean,
+        ScalarType::Uuid => Class::Uuid,
+        ScalarType::TimestampTz(_) => Class::Instant,
+        ScalarType::Timestamp(_) => Class::WallTime,
+        ScalarType::Date => Class::Date,
+        ScalarType::Time(_) => Class::TimeOfDay,
+        ScalarType::TimeTz(_) => Class::TimeWithOffset,
+        ScalarType::Interval(_) => Class::Interval,
+        ScalarType::Inet | ScalarType::Cidr | ScalarType::MacAddr | ScalarType::MacAddr8 => Class::Network,
+        ScalarType::Bit(_) | ScalarType::Varbit(_) => Class::Bits,
+        ScalarType::Json | ScalarType::Jsonb => Class::Json,
+        ScalarType::Parsed(parsed) => return parsed.class(),
+    })
+}
+
 #[cfg(test)]
 mod tests {
-    use oncesink_sql::plan::capability::{self, Class, Target};
+    use oncesink_sql::plan::capability::{self, Target};
 
     use super::*;
-    use crate::catalog::{MoneyFormat, TextSyntax};
-    use crate::value::class_of_one;
+    use crate::types::{MoneyFormat, TextSyntax};
 
     #[test]
     fn modifiers_are_read() {

@@ -1,0 +1,15 @@
+//! Checks the layers that ARCHITECTURE.md describes.
+
+/// The modules from the lowest to the highest.
+const LAYERS: &str = "error_numbers quote types value store catalog changes custom_sql equal_keys write \
+    sink verify test_table internal layer_check";
+
+#[test]
+fn imports_point_only_downwards() {
+    let modules = Vec::from_iter(LAYERS.split_whitespace());
+    oncesink_test_support::layers::assert_imports_point_downwards(
+        env!("CARGO_MANIFEST_DIR"),
+        &Vec::from_iter(modules.chunks(1)),
+        &[],
+    );
+}
