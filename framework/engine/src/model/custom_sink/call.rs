@@ -115,43 +115,49 @@ impl CallSupervisor {
         &self,
         EndedCall { result, took }: EndedCall<T>,
         records: &[Record<'_>],
-        mut probe: Option<&mut dyn TransactionProbe>,
+        probe: Option<&mut dyn TransactionProbe>,
     ) -> Result<T, SinkError> {
-        let Some(mut result) = result else { return Err(self.overdue(records, took)) };
+        let Some(returned) = result else { return Err(self.overdue(records, took)) };
+        let Some(probe) = probe else { return self.judge_duration(returned, records, took) };
 
-        if let Some(probe) = &mut probe {
-            if took >= IDLE_MAX && probe.is_disconnected().await {
-                return Err(self.overdue(records, took));
-            }
-            if let Some(recorded) = probe.unrecovered_error().await {
-                result = Err(match result {
-                    Err(error) if is_rejection(&error) && probe.is_of_statement(&recorded) => error,
-                    other => self.with_recorded_error(other.err(), recorded),
-                });
-            }
+        // The server ends a session that has been idle for too long.
+        if took >= IDLE_MAX && probe.is_disconnected().await {
+            return Err(self.overdue(records, took));
         }
 
-        let result = match result {
+        let result = self.judge_statements(returned, probe).await;
+        let result = self.judge_duration(result, records, took);
+        judge_transaction(result, took, probe).await
+    }
+
+    /// Turns the result into an error if a statement has failed, and the code has not recovered from that.
+    async fn judge_statements<T>(
+        &self,
+        returned: Result<T, SinkError>,
+        probe: &mut dyn TransactionProbe,
+    ) -> Result<T, SinkError> {
+        let Some(recorded) = probe.unrecovered_error().await else { return returned };
+
+        Err(match returned {
+            Err(error) if is_rejection(&error) && probe.is_of_statement(&recorded) => error,
+            other => self.with_recorded_error(other.err(), recorded),
+        })
+    }
+
+    /// Tells the time limit about a success, and recognizes a failure that is due to a slow record.
+    fn judge_duration<T>(
+        &self,
+        result: Result<T, SinkError>,
+        records: &[Record<'_>],
+        took: Duration,
+    ) -> Result<T, SinkError> {
+        match result {
             Ok(value) => {
                 self.time_limit.succeeded(took);
                 Ok(value)
             }
             Err(SinkError::Failed(failure)) => Err(self.blame_slow_record(failure, records, took)),
             Err(bad) => Err(bad),
-        };
-
-        let Some(probe) = probe else { return result };
-        let is_session_lost = match &result {
-            Err(SinkError::Failed(failure)) if is_cancelled(failure) => return result,
-            Err(SinkError::Failed(failure)) => failure.class == Class::Transient && !failure.session_alive,
-            _ => false,
-        };
-        match probe.check_after_call(result.as_ref().err(), took).await {
-            // The first error says best why a session was lost.
-            Err(failure) if !is_session_lost || failure.has_cause(FailureCause::StrayCommit) => {
-                Err(failure.into())
-            }
-            _ => result,
         }
     }
 
@@ -215,4 +221,22 @@ impl CallSupervisor {
         );
         cancelled(message).into()
     }
+}
+
+/// Replaces the result if the call has lost its transaction, or may have hidden a conflict. The transaction of
+/// a cancelled call is not asked.
+async fn judge_transaction<T>(
+    result: Result<T, SinkError>,
+    took: Duration,
+    probe: &mut dyn TransactionProbe,
+) -> Result<T, SinkError> {
+    let is_session_lost = match &result {
+        Err(SinkError::Failed(failure)) if is_cancelled(failure) => return result,
+        Err(SinkError::Failed(failure)) => failure.class == Class::Transient && !failure.session_alive,
+        _ => false,
+    };
+    let Err(found) = probe.check_after_call(result.as_ref().err(), took).await else { return result };
+
+    // The first error says best why a session was lost.
+    if is_session_lost && !found.has_cause(FailureCause::StrayCommit) { result } else { Err(found.into()) }
 }
