@@ -4,6 +4,8 @@
 //! Invariant: if the brokers report leader epochs, a position above 0 is handed out only with an epoch, and
 //! only after that has been stored.
 
+use std::fmt::Display;
+
 use super::*;
 use crate::clients::kafka::PartitionBounds;
 use crate::model::store::Row;
@@ -15,6 +17,18 @@ const SILENT_AFTER: Duration = Duration::from_secs(10);
 /// The delay before an invalid position is checked a second time. The partition stops only if that confirms
 /// it.
 const CONFIRM_AFTER: Duration = Duration::from_secs(5);
+
+/// How long some partitions have waited for their start and end offsets, and whether the log says so.
+struct WaitForEnds {
+    began: Instant,
+    is_logged: bool,
+}
+
+impl WaitForEnds {
+    fn is_long(&self) -> bool {
+        self.began.elapsed() >= SILENT_AFTER
+    }
+}
 
 impl<S: Store> Claimer<S> {
     /// Checks the positions of claimed partitions before they are assigned. An invalid position is checked a
@@ -104,66 +118,89 @@ impl<S: Store> Claimer<S> {
         mut claimed: Vec<ClaimedRow>,
         mut hand_out: impl FnMut(ClaimedRow, PartitionBounds),
     ) {
-        let (began, mut is_logged) = (Instant::now(), false);
-        let mut attempts = 0;
-        loop {
+        let mut wait = WaitForEnds { began: Instant::now(), is_logged: false };
+
+        for attempts in 1.. {
             claimed.retain(|ClaimedRow { want, claim, .. }| self.current.is(&want.place, *claim));
             if claimed.is_empty() {
                 return;
             }
 
-            let places: Vec<TopicPartition> =
-                claimed.iter().map(|ClaimedRow { want, .. }| want.place.clone()).collect();
-            match self.monitor.ends(&places).await {
-                Ok(answers) => {
-                    let mut answered = Vec::new();
-                    for (row, answer) in std::mem::take(&mut claimed).into_iter().zip(answers) {
-                        match answer {
-                            Ok(ends) => answered.push((row, ends)),
-                            Err(reason) => {
-                                if began.elapsed() >= SILENT_AFTER {
-                                    let reason = format!(
-                                        "it is claimed, and is waiting for Kafka to return its start and \
-                                         end offsets: {reason}"
-                                    );
-                                    if self.report_stall([&row.want.place], "ends", &reason) && !is_logged {
-                                        is_logged = true;
-                                        log_partition!(warn, row.want.place, "{}: {reason}", row.want.place);
-                                    }
-                                }
-                                claimed.push(row);
-                            }
-                        }
-                    }
-
-                    // The rows that need no epoch do not wait for the database.
-                    let lacking = answered
-                        .extract_if(.., |(claimed, ends)| missing_epoch(&claimed.row, ends).is_some());
-                    let mut lacking = Vec::from_iter(lacking);
-                    answered.into_iter().for_each(|(row, ends)| hand_out(row, ends));
-                    if self.store_epochs(&mut lacking).await {
-                        lacking.into_iter().for_each(|(row, ends)| hand_out(row, ends));
-                    } else {
-                        claimed.extend(lacking.into_iter().map(|(row, _)| row));
-                    }
-                }
-                // Unreachable brokers are logged once for the whole sink, so nothing is logged here.
-                Err(error) if began.elapsed() >= SILENT_AFTER => {
-                    self.report_stall(
-                        claimed.iter().map(|ClaimedRow { want, .. }| &want.place),
-                        "kafka",
-                        &error.to_string(),
-                    );
-                }
-                Err(error) => tracing::debug!("reading start and end offsets: {error}; trying again"),
-            }
-
+            let answered = self.take_answered(&mut claimed, &mut wait).await;
+            claimed.extend(self.hand_out_with_epochs(answered, &mut hand_out).await);
             if claimed.is_empty() {
                 return;
             }
-            attempts += 1;
+
             tokio::time::sleep(back_off(RETRY_DELAY, attempts)).await;
         }
+    }
+
+    /// Asks Kafka once for the start and end offsets. The rows that get an answer are removed from `claimed`,
+    /// and returned with it.
+    async fn take_answered(
+        &self,
+        claimed: &mut Vec<ClaimedRow>,
+        wait: &mut WaitForEnds,
+    ) -> Vec<(ClaimedRow, PartitionBounds)> {
+        let places = Vec::from_iter(claimed.iter().map(|ClaimedRow { want, .. }| want.place.clone()));
+        let answers = match self.monitor.ends(&places).await {
+            Ok(answers) => answers,
+            // Unreachable brokers are logged once for the whole sink, so nothing is logged here.
+            Err(error) if wait.is_long() => {
+                self.report_stall(&places, "kafka", &error.to_string());
+                return Vec::new();
+            }
+            Err(error) => {
+                tracing::debug!("reading start and end offsets: {error}; trying again");
+                return Vec::new();
+            }
+        };
+
+        let mut answered = Vec::new();
+        for (row, answer) in std::mem::take(claimed).into_iter().zip(answers) {
+            match answer {
+                Ok(ends) => answered.push((row, ends)),
+                Err(reason) => {
+                    self.report_silence(&row.want.place, &reason, wait);
+                    claimed.push(row);
+                }
+            }
+        }
+        answered
+    }
+
+    /// Reports a partition that has waited long for its offsets. Only the first one of a wait is logged.
+    fn report_silence(&self, place: &TopicPartition, reason: &impl Display, wait: &mut WaitForEnds) {
+        if !wait.is_long() {
+            return;
+        }
+
+        let reason =
+            format!("it is claimed, and is waiting for Kafka to return its start and end offsets: {reason}");
+        if self.report_stall([place], "ends", &reason) && !wait.is_logged {
+            wait.is_logged = true;
+            log_partition!(warn, place, "{place}: {reason}");
+        }
+    }
+
+    /// Hands each row out once it has its leader epoch. Returns the rows whose epochs could not be stored.
+    async fn hand_out_with_epochs(
+        &self,
+        answered: Vec<(ClaimedRow, PartitionBounds)>,
+        hand_out: &mut impl FnMut(ClaimedRow, PartitionBounds),
+    ) -> Vec<ClaimedRow> {
+        let (mut lacking, ready): (Vec<_>, Vec<_>) =
+            answered.into_iter().partition(|(claimed, ends)| missing_epoch(&claimed.row, ends).is_some());
+
+        // The rows that need no epoch do not wait for the database.
+        ready.into_iter().for_each(|(row, ends)| hand_out(row, ends));
+
+        if !self.store_epochs(&mut lacking).await {
+            return lacking.into_iter().map(|(row, _)| row).collect();
+        }
+        lacking.into_iter().for_each(|(row, ends)| hand_out(row, ends));
+        Vec::new()
     }
 
     /// Gives these rows the epochs of their current leaders, in the store and in memory. Returns whether that
@@ -209,21 +246,7 @@ impl<S: Store> Claimer<S> {
                 OnExpired::Continue(policy) => {
                     return self.skip_expired(want, claim, row, &ends, policy).await;
                 }
-                OnExpired::Stop => format!(
-                    "the stored offset {} has expired: {} offsets ({} to {}) are gone from the log, {}",
-                    row.offset,
-                    ends.log_start - row.offset,
-                    row.offset,
-                    ends.log_start - 1,
-                    if ends.high_watermark > ends.log_start {
-                        format!("{} to {} exist", ends.log_start, ends.high_watermark - 1)
-                    } else {
-                        format!(
-                            "and the partition is empty; the next record gets offset {}",
-                            ends.high_watermark
-                        )
-                    }
-                ),
+                OnExpired::Stop => describe_expired(row.offset, &ends),
             },
             PositionValidity::Beyond => format!(
                 "the stored offset {} is above the high watermark {}: the topic was truncated or created again",
@@ -309,6 +332,22 @@ impl PositionValidity {
             Self::Readable
         }
     }
+}
+
+/// Returns the reason for which a partition stops at an offset below the start of its log.
+fn describe_expired(offset: i64, ends: &PartitionBounds) -> String {
+    let PartitionBounds { log_start, high_watermark, .. } = *ends;
+    let remaining = if high_watermark > log_start {
+        format!("{log_start} to {} exist", high_watermark - 1)
+    } else {
+        format!("and the partition is empty; the next record gets offset {high_watermark}")
+    };
+
+    format!(
+        "the stored offset {offset} has expired: {} offsets ({offset} to {}) are gone from the log, {remaining}",
+        log_start - offset,
+        log_start - 1
+    )
 }
 
 /// Returns the leader epoch to store in a row that has none, such as a new or an adopted one. The epoch of the
