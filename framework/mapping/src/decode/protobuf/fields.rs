@@ -3,7 +3,7 @@
 //! This does not allocate for a record of scalars and well-known types. It gives up on what no serializer
 //! writes, such as two fields of one oneof, and the record is then decoded as JSON.
 
-use super::message::{FieldOccurrence, FieldPresence, FieldType, JsonForm, MessageType};
+use super::message::{FieldId, FieldOccurrence, FieldPresence, FieldType, JsonForm, MessageType};
 use super::walk::{ProtobufToJson, take};
 use super::wire::ProtobufReader;
 use crate::decode::json;
@@ -22,8 +22,8 @@ pub(super) fn read<'b>(
     let (mut wire, mut oneofs, mut compound) = (ProtobufReader(bytes), 0_u64, Vec::new());
     while !wire.0.is_empty() {
         let tag = wire.tag().ok()?;
-        let nth = message.find(tag.number)?;
-        let (field, value) = (&message.fields[nth], &mut values[nth]);
+        let index = message.find(tag.number)?;
+        let (field, value) = (&message.fields[index], &mut values[index]);
         if let Some(bit) = field.oneof.map(|oneof| 1_u64.rotate_left(oneof)) {
             oneofs = (oneofs & bit == 0).then_some(oneofs | bit)?;
         }
@@ -39,13 +39,13 @@ pub(super) fn read<'b>(
             let bytes = wire.content(tag, 0).ok().filter(|_| matches!(value, Value::Null))?;
             *value = known.read(&messages[of], [bytes], out.arena).ok()?;
         } else {
-            let mut item = FieldOccurrence { nth, value: Value::Null };
+            let mut item = FieldOccurrence { id: FieldId::declared(index), value: Value::Null };
             field.read(tag, &mut wire, &mut item.value).ok()?;
             compound.push(item);
         }
     }
 
-    compound.sort_by_key(|item| item.nth);
+    compound.sort_by_key(|item| item.id);
     complete(messages, message, &compound, values, out)
 }
 
@@ -58,9 +58,9 @@ fn complete<'b>(
     values: &mut [Value<'b>],
     out: &mut JsonWriter<'b>,
 ) -> Option<()> {
-    for (nth, value) in values.iter_mut().enumerate().filter(|(_, value)| matches!(value, Value::Null)) {
-        let (field, start) = (&message.fields[nth], out.len());
-        match (field.count, take(&mut compound, nth)) {
+    for (index, value) in values.iter_mut().enumerate().filter(|(_, value)| matches!(value, Value::Null)) {
+        let (field, start) = (&message.fields[index], out.len());
+        match (field.count, take(&mut compound, index)) {
             (FieldPresence::Optional, []) => {}
             (FieldPresence::Implicit, []) if matches!(field.of, FieldType::Scalar(_)) => {
                 *value = field.zero()

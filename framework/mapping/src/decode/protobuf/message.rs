@@ -65,12 +65,27 @@ pub(super) enum FieldPresence {
     Map,
 }
 
+/// Says which field of a message occurs. Declared fields are ordered before unknown ones.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum FieldId {
+    /// The field with this index in [`MessageType::fields`].
+    Declared(u32),
+    /// The field with this number, which is not in the schema.
+    Unknown(u32),
+}
+
+impl FieldId {
+    /// Field numbers have 29 bits, so every index fits.
+    #[inline]
+    pub(super) const fn declared(index: usize) -> Self {
+        Self::Declared(index as u32)
+    }
+}
+
 /// One occurrence of a field in the bytes of a message.
 #[derive(Clone, Copy)]
 pub(super) struct FieldOccurrence<'b> {
-    /// The index of the field. For a field that is not in the schema, this is its number plus the count of
-    /// all fields.
-    pub(super) nth: usize,
+    pub(super) id: FieldId,
     /// The value. A message or packed numbers are given as bytes. For a field that is not in the schema,
     /// these include its tag.
     pub(super) value: Value<'b>,
@@ -94,6 +109,15 @@ impl MessageType {
         self.numbers.binary_search_by_key(&number, |(number, _)| *number).ok().map(|at| self.numbers[at].1)
     }
 
+    /// Returns the declaration of a field, unless it is not in the schema.
+    #[inline]
+    pub(super) fn field(&self, id: FieldId) -> Option<&MessageField> {
+        match id {
+            FieldId::Declared(index) => self.fields.get(index as usize),
+            FieldId::Unknown(_) => None,
+        }
+    }
+
     /// Returns the fields in the order of the bytes. A message that occurs several times consists of all its
     /// `parts`.
     pub(super) fn items<'b>(
@@ -112,16 +136,16 @@ impl MessageType {
     fn item<'b>(&'b self, wire: &mut ProtobufReader<'b>) -> Result<FieldOccurrence<'b>, RecordError> {
         let start = wire.0;
         let tag = wire.tag().map_err(|flaw| self.refuse(flaw))?;
-        let Some(nth) = self.find(tag.number) else {
+
+        let Some(index) = self.find(tag.number) else {
             wire.content(tag, 0).map_err(|flaw| self.refuse(flaw))?;
-            return Ok(FieldOccurrence {
-                nth: self.fields.len() + tag.number as usize,
-                value: Value::Bytes(wire.since(start)),
-            });
+            let value = Value::Bytes(wire.since(start));
+            return Ok(FieldOccurrence { id: FieldId::Unknown(tag.number), value });
         };
-        let (field, mut value) = (&self.fields[nth], Value::Null);
+
+        let (field, mut value) = (&self.fields[index], Value::Null);
         field.read(tag, wire, &mut value).map_err(|flaw| field.refuse(flaw))?;
-        Ok(FieldOccurrence { nth, value })
+        Ok(FieldOccurrence { id: FieldId::declared(index), value })
     }
 
     #[cold]

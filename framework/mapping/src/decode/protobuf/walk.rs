@@ -9,7 +9,9 @@ use std::slice::from_ref;
 
 use super::DEPTH_MAX;
 use super::known::UNKNOWN_NUMBER;
-use super::message::{FieldOccurrence, FieldPresence, FieldType, JsonForm, MessageField, MessageType};
+use super::message::{
+    FieldId, FieldOccurrence, FieldPresence, FieldType, JsonForm, MessageField, MessageType,
+};
 use super::wire::{OTHER_TYPE, TOO_DEEP, WireError};
 use crate::decode::error::RecordError;
 use crate::decode::json_writer::JsonWriter;
@@ -27,10 +29,14 @@ pub(super) struct ProtobufToJson<'w, 'b> {
     in_document: bool,
 }
 
+/// The two fields of a map's entry.
+const ENTRY_KEY: FieldId = FieldId::Declared(0);
+const ENTRY_VALUE: FieldId = FieldId::Declared(1);
+
 /// Removes the occurrences of one field from the front of a sorted list, and returns them.
 #[inline]
-pub(super) fn take<'i, 'b>(items: &mut &'i [FieldOccurrence<'b>], nth: usize) -> &'i [FieldOccurrence<'b>] {
-    items.split_off(..items.partition_point(|item| item.nth == nth)).unwrap_or_default()
+pub(super) fn take<'i, 'b>(items: &mut &'i [FieldOccurrence<'b>], index: usize) -> &'i [FieldOccurrence<'b>] {
+    items.split_off(..items.partition_point(|item| item.id == FieldId::declared(index))).unwrap_or_default()
 }
 
 impl<'w, 'b> ProtobufToJson<'w, 'b> {
@@ -44,7 +50,7 @@ impl<'w, 'b> ProtobufToJson<'w, 'b> {
         self.message(
             message,
             &message.schema,
-            &[FieldOccurrence { nth: 0, value: Value::Bytes(bytes) }],
+            &[FieldOccurrence { id: FieldId::Declared(0), value: Value::Bytes(bytes) }],
             &|flaw| message.refuse(flaw),
         )
     }
@@ -103,10 +109,8 @@ impl<'w, 'b> ProtobufToJson<'w, 'b> {
             return within.object(message, &items);
         }
 
-        let field = message
-            .fields
-            .get(items.last().map_or(0, |item| item.nth))
-            .ok_or_else(|| refuse(UNKNOWN_NUMBER))?;
+        let id = items.last().map_or(FieldId::Declared(0), |item| item.id);
+        let field = message.field(id).ok_or_else(|| refuse(UNKNOWN_NUMBER))?;
         within.field(field, &items)
     }
 
@@ -123,21 +127,29 @@ impl<'w, 'b> ProtobufToJson<'w, 'b> {
         message: &'b MessageType,
         parts: &[FieldOccurrence<'b>],
     ) -> Result<Vec<FieldOccurrence<'b>>, RecordError> {
-        const REPLACED: usize = usize::MAX;
         let mut items = message.items(parts)?;
+
+        // For each oneof, this has its last field, or `None` from the point at which another one was set.
         let mut sides = BTreeMap::new();
-        for item in items.iter_mut().rev() {
-            let Some(field @ MessageField { oneof: Some(oneof), .. }) = message.fields.get(item.nth) else {
+        let mut replaced = Vec::new();
+        for (position, item) in items.iter().enumerate().rev() {
+            let Some(field @ MessageField { oneof: Some(oneof), .. }) = message.field(item.id) else {
                 continue;
             };
-            let side = sides.entry(oneof).or_insert(item.nth);
-            if *side != item.nth {
+            let side = sides.entry(oneof).or_insert(Some(item.id));
+            if *side != Some(item.id) {
                 self.pass_over(field, item)?;
-                (*side, item.nth) = (REPLACED, REPLACED);
+                *side = None;
+                replaced.push(position);
             }
         }
-        items.retain(|item| item.nth != REPLACED);
-        items.sort_by_key(|item| item.nth);
+
+        let mut positions = 0..;
+        items.retain(|_| {
+            let position = positions.next();
+            replaced.pop_if(|first| Some(*first) == position).is_none()
+        });
+        items.sort_by_key(|item| item.id);
         Ok(items)
     }
 
@@ -147,20 +159,21 @@ impl<'w, 'b> ProtobufToJson<'w, 'b> {
         let message = &self.messages[of];
         let mut within = self.within(message)?;
         let items = message.items(from_ref(item))?;
-        items.iter().try_for_each(|item| {
-            message.fields.get(item.nth).map_or(Ok(()), |field| within.pass_over(field, item))
-        })
+        items
+            .iter()
+            .try_for_each(|item| message.field(item.id).map_or(Ok(()), |field| within.pass_over(field, item)))
     }
 
     fn object(&mut self, message: &'b MessageType, mut items: &[FieldOccurrence<'b>]) -> WriteResult {
         self.out.raw("{");
-        for (nth, field) in message.fields.iter().enumerate() {
+        for (index, field) in message.fields.iter().enumerate() {
             self.name(&field.name);
-            self.field(field, take(&mut items, nth))?;
+            self.field(field, take(&mut items, index))?;
             self.out.raw(",");
         }
-        for unknown in items.chunk_by(|one, other| one.nth == other.nth) {
-            self.name(&format!("#{}", unknown[0].nth - message.fields.len()));
+        for unknown in items.chunk_by(|one, other| one.id == other.id) {
+            let FieldId::Unknown(number) = unknown[0].id else { continue };
+            self.name(&format!("#{number}"));
             self.out.value(Value::Bytes(
                 &unknown.iter().flat_map(FieldOccurrence::bytes).copied().collect::<Vec<_>>(),
             ));
@@ -207,7 +220,7 @@ impl<'w, 'b> ProtobufToJson<'w, 'b> {
         walk.out.raw("{");
         for (key, item) in by_key {
             let mut values = entry.items(from_ref(item))?;
-            values.retain(|item| item.nth == 1);
+            values.retain(|item| item.id == ENTRY_VALUE);
             walk.name(&key);
             walk.field(&entry.fields[1], &values)?;
             walk.out.raw(",");
@@ -219,10 +232,10 @@ impl<'w, 'b> ProtobufToJson<'w, 'b> {
 
 /// Returns the key of a map's entry as the name of a JSON member.
 fn key(entry: &MessageType, items: &[FieldOccurrence<'_>]) -> Result<String, WireError> {
-    if items.iter().any(|item| item.nth > 1) {
+    if items.iter().any(|item| item.id > ENTRY_VALUE) {
         return Err(UNKNOWN_NUMBER);
     }
-    match items.iter().rfind(|item| item.nth == 0).map_or(entry.fields[0].zero(), |item| item.value) {
+    match items.iter().rfind(|item| item.id == ENTRY_KEY).map_or(entry.fields[0].zero(), |item| item.value) {
         Value::Text(text) => Ok(text.to_owned()),
         Value::Int(number) => Ok(number.to_string()),
         Value::Uint(number) => Ok(number.to_string()),
