@@ -372,6 +372,11 @@ impl<T: Table> TopicRoutes<T> {
             _ if is_delete => &format!(
                 "It is a delete, which can lack the old values of its row. See {FILTERING_CHANGE_EVENTS}"
             ),
+            _ if event.is_some() => {
+                "Correct the condition, or add a mapping. If the source has renamed a tested column, change when, \
+                 because skipping its events would leave outdated rows. Otherwise, a final mapping with \
+                 mode = \"skip\" drops all other records"
+            }
             _ => {
                 "Correct the condition, or add a mapping. If no other records are needed, a final mapping with \
                  mode = \"skip\" drops them all"

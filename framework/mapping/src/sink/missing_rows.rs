@@ -12,9 +12,10 @@ use crate::row::records::RecordReader;
 use crate::table::column::Table;
 
 const PLACEHOLDER: &str = ", and the event cannot create it, because it has Debezium's placeholder for an unchanged large value. \
-     This happens if a key was changed, or if Debezium resends an update of a row that was deleted later. To \
-     prevent both, set REPLICA IDENTITY FULL on the source table. Skip the event only if the source no \
-     longer has its row, which would otherwise be lost";
+     This happens if a key was changed, if a row entered a filter, or if Debezium resends an update of a row that \
+     was deleted later. To prevent that, set REPLICA IDENTITY FULL on the source table. If the source still has \
+     the row, then update it there, so that Debezium sends it whole. Skip the event only after that, because the \
+     row would otherwise be lost";
 
 impl<T: Table> TopicMappings<T> {
     /// Adds to each error about the missing row of an upsert why the record could not insert that row.

@@ -639,7 +639,8 @@ decisions! {
         options: ["truncate"],
         answers: [
             "Set `truncate = \"skip\"`."
-                => "The rows stay until you delete them. Earlier builds did this.",
+                => "The rows stay until you delete them. `verify` then reports them as missing, and a repair \
+                    would restore them. Earlier builds did this.",
         ],
         manual: FILTERING_CHANGE_EVENTS,
     }
