@@ -241,6 +241,12 @@ impl RowSettingsTranslator<'_> {
         if (by_event || by_tombstone) && !(self.by_key && self.reads_key) {
             self.settings.refuse(KEY, "deletes need insert.mode upsert or update, and the record's own key");
         }
+        let is_in_row = |field: &String| field.starts_with("value") && !field.starts_with("value.source.");
+        if (by_event || by_tombstone) && self.chain.topic_field.as_ref().is_some_and(is_in_row) {
+            let why = "ExtractTopic reads a field of the value, which a delete may lack. Let it read the key or \
+                       a header, or set this option to false, which leaves deleted rows in the table";
+            self.settings.refuse(KEY, why);
+        }
 
         let mark = self.chain.columns.iter().find(|(_, column)| column.contains_key(SOFT));
         let mark = mark.map(|(name, _)| name.clone());
