@@ -106,23 +106,24 @@ impl Exclusions {
             exclusions.add(entry, Root::Row, std::slice::from_ref(entry), false);
             exclusions.add(entry, Root::Value, std::slice::from_ref(entry), false);
 
-            let (path, has_root) = match FieldPath::try_from(entry.clone()) {
-                Ok(FieldPath::Row(path)) if !path.is_empty() => {
-                    exclusions.add(entry, Root::Row, &path, true);
-                    continue;
-                }
-                Ok(FieldPath::Record(Path::Value(path))) if !path.is_empty() => (path, true),
+            let (root, path, has_root) = match FieldPath::try_from(entry.clone()) {
+                Ok(FieldPath::Row(path)) if !path.is_empty() => (Root::Row, path, true),
+                Ok(FieldPath::Record(Path::Value(path))) if !path.is_empty() => (Root::Value, path, true),
                 _ => match Path::parse(&format!("value.{entry}")) {
-                    Ok(Path::Value(path)) if path.len() > 1 => (path, false),
+                    Ok(Path::Value(path)) if path.len() > 1 => (Root::Value, path, false),
                     _ => continue,
                 },
             };
 
-            exclusions.add(entry, Root::Value, &path, has_root);
+            exclusions.add(entry, root, &path, has_root);
             if path.len() > 1 && path[0] == NEW_ROWS && rows.is_empty() {
                 let in_old = [&[OLD_ROWS.to_owned()], &path[1..]].concat();
                 exclusions.add(entry, Root::Row, &in_old, has_root);
             }
+            if root == Root::Row {
+                continue;
+            }
+
             if !has_root || (is_debezium && !EVENT_FIELDS.contains(&path[0].as_str())) {
                 exclusions.add(entry, Root::Row, &path, has_root);
             }
