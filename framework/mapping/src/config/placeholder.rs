@@ -22,6 +22,8 @@ const MARKER_DATES: [(CalendarDate, &str); 5] = [
     ((1900, 1, 1), "the epoch number of 1900-01-01"),
     ((9999, 12, 31), "the epoch number of 9999-12-31"),
 ];
+/// What `UnixNano` returns for Go's zero time, which overflows.
+const GO_ZERO_NANOSECONDS: &str = "-6795364578871345152";
 const NIL_UUID: &str = "00000000-0000-0000-0000-000000000000";
 
 impl FoundField<'_> {
@@ -62,6 +64,8 @@ impl FoundField<'_> {
             (is(&|text| is_new_year(text, 1970)), "the date 1970-01-01"),
             (is(&|text| is_new_year(text, 1900)), "the date 1900-01-01"),
             (is(&|text| is_new_year(text, 1753)), "the date 1753-01-01"),
+            (is_wrapped_placeholder(raw), "an object that stands for no value"),
+            (is(&|text| text == GO_ZERO_NANOSECONDS), "Go's zero time in nanoseconds"),
             (is(&is_last_year), "in the year 9999 or later"),
             (is(&|text| matches!(text, "infinity" | "-infinity")), "infinite"),
             (is(&|text| text.eq_ignore_ascii_case("null") || text == "\\N"), "a marker for NULL"),
@@ -80,6 +84,18 @@ fn is_zero_time(text: &str) -> bool {
     written_date(text.trim_start()).is_some_and(|(year, ..)| year <= 1)
 }
 
+/// Returns whether JSON is one of Go's `sql.Null` types without a value, or Protobuf's `Timestamp` in the year 1.
+fn is_wrapped_placeholder(raw: &str) -> bool {
+    let members = if raw.starts_with('{') { json::members(raw).unwrap_or_default() } else { Vec::new() };
+
+    members.len() <= 2
+        && members.iter().any(|(name, raw)| match &**name {
+            "Valid" => *raw == "false",
+            "seconds" => is_epoch_number(raw.trim_matches('"'), (1, 1, 1)),
+            _ => false,
+        })
+}
+
 /// Returns whether a time is on the first day of a year, or is the instant at which that day begins in UTC.
 fn is_new_year(text: &str, year: i32) -> bool {
     let instant = || value::instant(&json::string(text), 6, &ColumnReadOptions::default());
@@ -91,9 +107,14 @@ fn is_new_year(text: &str, year: i32) -> bool {
     }
 }
 
-/// Returns whether a number is a time on a date in any unit and any time zone.
+/// Returns whether a number is a time on a date in any unit and any time zone. It can be in .NET's
+/// `/Date(-62135596800000+0100)/`.
 fn is_epoch_number(text: &str, (year, month, day): CalendarDate) -> bool {
-    let Ok(number) = text.split('.').next().unwrap_or_default().parse::<i128>() else { return false };
+    let number = match text.strip_prefix("/Date(").and_then(|rest| rest.strip_suffix(")/")) {
+        Some(time) => time.rfind(['+', '-']).filter(|at| *at > 0).map_or(time, |offset| &time[..offset]),
+        None => text.split('.').next().unwrap_or_default(),
+    };
+    let Ok(number) = number.parse::<i128>() else { return false };
     let days = i128::from(days_since_epoch(year, month, day));
 
     // The calendar of `java.util.Date` is two days off in the year 1. A positive count of days may be an ID.

@@ -169,6 +169,10 @@ fn marker_dates_and_minus_one_need_a_decision() -> Case {
         "-2208988800",
         "-62135769600000",
         "-719162",
+        "-6795364578871345152",
+        r#""/Date(-62135596800000+0100)/""#,
+        r#"{"Time":"0001-01-01T00:00:00Z","Valid":false}"#,
+        r#"{"seconds":-62135596800}"#,
     ]);
 
     Case::variants(
@@ -176,7 +180,7 @@ fn marker_dates_and_minus_one_need_a_decision() -> Case {
         &[("t", GONE)],
         &records,
     )
-    .bad::<12>(std::array::from_fn(|offset| ("t", 0, offset as i64, "ambiguous", None)))
+    .bad::<16>(std::array::from_fn(|offset| ("t", 0, offset as i64, "ambiguous", None)))
     .advice(["value.gone is -1", "the date 1753-01-01", "the epoch number of 9999-12-31"])
     .rows("SELECT count(*) FROM t", ["2"])
 }
