@@ -48,6 +48,8 @@ pub(crate) struct RowFlattener {
     keeps_nulls: bool,
     /// Whether `unknown_fields` applies to the rest of an array from which a path selects an element.
     checks_other_elements: bool,
+    /// Whether the unknown fields are merged into a stored document.
+    merges_fields: bool,
 }
 
 /// A nested field whose joined name is that of another field, although only one of them can fill a column.
@@ -83,6 +85,7 @@ impl RowFlattener {
             literal_slots,
             keeps_nulls: mapping.section.merges_into_rows(),
             checks_other_elements: mapping.checks_nested_fields,
+            merges_fields: mapping.merge.fields.is_some(),
             keeps_unmapped: matches!(mapping.unknown, UnknownFieldPolicy::Column(_)),
         })
     }
@@ -244,8 +247,9 @@ impl<'b> FlatteningPass<'_, 'b> {
             return Ok(None);
         }
         if !node.raw.starts_with('{') || !flattener.opens(name) {
-            return projection
-                .map_or(Ok(Some(UnmappedFieldPart::Whole(node.raw))), |parts| parts.unmapped(node.raw));
+            return projection.map_or(Ok(Some(UnmappedFieldPart::Whole(node.raw))), |parts| {
+                parts.left_of(node.raw, flattener.merges_fields)
+            });
         }
 
         let mut unmapped = Vec::new();

@@ -118,14 +118,24 @@ impl Projection {
     /// Returns what is not read of a value. Null leaves nothing. An array is left whole unless all of it is
     /// read, so that its elements keep their positions. Any other value without fields is left whole.
     pub(crate) fn unmapped<'b>(&self, raw: &'b str) -> Result<Option<UnmappedFieldPart<'b>>, RecordError> {
-        if *self == Self::All || value::is_null(raw) || self.reads_all_elements(raw) {
+        self.left_of(raw, false)
+    }
+
+    /// Like [`Self::unmapped`]. If the result `is_merged` into a stored document, an array is always left, because
+    /// it must replace the stored one.
+    pub(crate) fn left_of<'b>(
+        &self,
+        raw: &'b str,
+        is_merged: bool,
+    ) -> Result<Option<UnmappedFieldPart<'b>>, RecordError> {
+        if *self == Self::All || value::is_null(raw) || (!is_merged && self.reads_all_elements(raw)) {
             return Ok(None);
         }
         if !raw.starts_with('{') {
             return Ok(Some(UnmappedFieldPart::Whole(raw)));
         }
         // The syntax has already been checked as part of the whole record.
-        let left = self.unmapped_of(fields(raw).unwrap_or_default())?;
+        let left = self.left_of_fields(fields(raw).unwrap_or_default(), is_merged)?;
         Ok((!left.is_empty()).then_some(UnmappedFieldPart::Fields(left)))
     }
 
@@ -134,13 +144,22 @@ impl Projection {
         &self,
         fields: Vec<(Cow<'b, str>, &'b str)>,
     ) -> Result<UnmappedFields<'b>, RecordError> {
+        self.left_of_fields(fields, false)
+    }
+
+    /// Does the same as [`Self::left_of`] for an object with these fields.
+    pub(crate) fn left_of_fields<'b>(
+        &self,
+        fields: Vec<(Cow<'b, str>, &'b str)>,
+        is_merged: bool,
+    ) -> Result<UnmappedFields<'b>, RecordError> {
         let Self::Below(used) = self else { return Ok(Vec::new()) };
         check_unique(&fields)?;
         let mut left = Vec::new();
         for (name, raw) in fields {
             match used.get(name.as_ref()) {
                 None => left.push((name, UnmappedFieldPart::Whole(raw))),
-                Some(used) => left.extend(used.unmapped(raw)?.map(|rest| (name, rest))),
+                Some(used) => left.extend(used.left_of(raw, is_merged)?.map(|rest| (name, rest))),
             }
         }
         Ok(left)

@@ -211,7 +211,7 @@ impl<'b> RowFields<'b> {
                 None => None,
                 // An object that is null must clear the fields that were merged into it.
                 Some(Value::Null) => mapping.merge.fields.map(|_| UnmappedFieldPart::Whole("null")),
-                Some(value) => projection.unmapped(arena.json(value))?,
+                Some(value) => projection.left_of(arena.json(value), mapping.merge.fields.is_some())?,
             };
             self.unmapped.extend(rest.map(|rest| (Cow::Owned(mapping.slots[*slot].clone()), rest)));
         }

@@ -96,7 +96,9 @@ impl<'b> RowBuilder<'b> {
 
         if step.is_first_row() {
             self.outer_unmapped = match step.input.outer_projection() {
-                Some(used_fields) => used_fields.unmapped_of(value.members()?)?,
+                Some(used_fields) => {
+                    used_fields.left_of_fields(value.members()?, step.mapping.merge.fields.is_some())?
+                }
                 None => Vec::new(),
             };
             step.remove_excluded(Root::Value, &mut self.outer_unmapped)?;

@@ -12,6 +12,7 @@ cases!(
     element_is_selected_in_a_flattened_object,
     element_has_the_type_of_its_schema,
     unread_elements_follow_an_explicit_option,
+    merged_array_replaces_the_stored_one_although_it_is_read,
     exclude_applies_to_selected_elements,
     every_element_of_a_key_needs_a_column,
 );
@@ -210,6 +211,20 @@ fn unread_elements_follow_an_explicit_option() -> Case {
     )
     .bad([("rejecting", 0, 1, "unknown_field", Some("at"))])
     .rows("SELECT * FROM collecting ORDER BY x", ["1|2|null", r#"3|4|{"at":[3,4,5]}"#])
+}
+
+fn merged_array_replaces_the_stored_one_although_it_is_read() -> Case {
+    const MERGE: &str =
+        "mode = 'upsert', delete = 'none', columns.tag = 'value.tags.0', unknown_fields = 'merge:rest'";
+    let query = |table: &str| format!("SELECT tag, replace(cast(rest AS char(99)), ' ', '') FROM {table}");
+
+    Case::variants(
+        "CREATE TABLE {t} (id integer PRIMARY KEY, tag varchar(9), rest json)",
+        &[("plain", &format!("{{ {MERGE} }}")), ("flat", &format!("{{ {MERGE}, flatten = '_' }}"))],
+        &[kv("1", r#"{"tags":["a","b"]}"#), kv("1", r#"{"tags":["c"]}"#)],
+    )
+    .rows(&query("plain"), [r#"c|{"tags":["c"]}"#])
+    .rows(&query("flat"), [r#"c|{"tags":["c"]}"#])
 }
 
 fn exclude_applies_to_selected_elements() -> Case {
