@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicU64;
 use async_trait::async_trait;
 use oncesink::config::{ConfigError, Environment, KafkaSection, SinkKind, SinkSection};
 use oncesink::internal::StoreSource;
-use oncesink::internal::members::TableRequest;
+use oncesink::internal::members::{AcceptedRows, TableRequest};
 use oncesink::internal::observer::{OffsetsSnapshot, StoreObserver};
 use oncesink::internal::store::SessionSharing;
 use oncesink::internal::store::StoredSinkName;
@@ -248,9 +248,7 @@ impl<S: OperableStore, K: Sink<S>> TypedConnector<S, K> {
                 named: sink.schemas.answer(records, || opened.built_in().named_tables(records)).await?,
                 opens_members: records.is_empty(),
                 membership: membership(&store).await?,
-                accepts_rows: sink.into_rows
-                    || sink.start == StartPolicy::Latest
-                    || sink.start_group.is_some(),
+                accepted_rows: AcceptedRows::of(sink.into_rows, sink.start, sink.start_group.as_deref()),
                 ..TableRequest::default()
             };
             opened = with_tables(&store, &opened, &request).await?;

@@ -16,6 +16,7 @@ use oncesink_engine::internal::attempt::{
     WriteAttempt,
 };
 use oncesink_engine::internal::custom_sink::DEFAULT_TIMEOUT;
+use oncesink_engine::internal::members::AcceptedRows;
 use oncesink_engine::store::{Claim, Fence, Identity, Settled, Step, Store, Wanted};
 use oncesink_engine::{BadRecord, Batch, Class, ConfigSource, Failure, Part, Reason, Sink, TopicPartition};
 use uuid::Uuid;
@@ -157,7 +158,7 @@ impl<S: Store> SimulatedOwner<S> {
             sink: None,
             took: PhaseDurations::default(),
             inbox: None,
-            accepts_rows: false,
+            accepted_rows: AcceptedRows::None,
             swaps: None,
             gaps: None,
         };

@@ -38,7 +38,9 @@ async fn read_sample(
     sample.read_operator_decisions(context, sink, topic).await;
     // The partitions of a batch that cannot be decompressed deliver nothing more.
     if fills_window && sample.failed_batch.is_none() {
-        sample.fill_window(&monitor, sink).await.map_err(|error| cluster::kafka_error(kafka, &error))?;
+        let failed = |error| cluster::kafka_error(kafka, &error);
+        sample.fill_window(&monitor, sink).await.map_err(failed)?;
+        sample.read_letters_without_table(context, &monitor, sink).await.map_err(failed)?;
     }
     Ok(Some(sample))
 }

@@ -3,6 +3,7 @@
 mod copy;
 mod group_offsets;
 mod keys;
+mod members;
 mod other_log;
 mod place;
 mod plan;

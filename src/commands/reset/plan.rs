@@ -15,7 +15,6 @@ use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{CommandError, ResetRequest};
 
 use super::group_offsets::{GroupOffsets, Overrides};
-use super::keys;
 use super::other_log::{StoredOffsets, warn_about_originals};
 use super::place::{PlannedReset, policy};
 use super::prompt::{DeletionPrompt, warn};
@@ -23,6 +22,7 @@ use super::refusals::{holds_rows, refuse_collisions, refuse_duplicates, refuse_o
 use super::report::ResetReport;
 use super::rows::{self, PlannedDeletion};
 use super::warnings::{Reload, warn_about_lost_offsets, warn_about_old_offset};
+use super::{keys, members};
 use crate::arguments::{ResetArgs, ResetPosition};
 use crate::commands::shared::{cluster, pauses, tables};
 use crate::commands::{CommandContext, store_result, with_sink};
@@ -48,7 +48,7 @@ pub(super) struct ResetPlan<'c> {
     overrides: Vec<Overrides>,
     /// With `--to stored`, the lines that describe the new names.
     renames: Vec<String>,
-    /// For each of `resets` whose new target has a pattern, the tables that its stored offsets list.
+    /// For each of `resets` whose new target has a pattern, the tables and patterns that its stored offsets list.
     listed_tables: Vec<Vec<String>>,
 }
 
@@ -192,7 +192,7 @@ impl<'c> ResetPlan<'c> {
 
         for (nth, (planned, overrides)) in self.resets.iter().zip(&self.overrides).enumerate() {
             if !arguments.dry_run && !self.listed_tables[nth].is_empty() {
-                tables::keep_as_members(context, sink, &planned.place.topic, self.listed_tables[nth].clone())
+                members::keep(context, sink, &planned.topic, &self.listed_tables[nth])
                     .await
                     .map_err(|failed| report.with_progress(failed))?;
             }
@@ -345,8 +345,7 @@ fn listed_tables(topic: &TopicIdentity, stored: &StoredOffsets) -> Vec<String> {
     let tables =
         rows.filter_map(|row| StoredSinkName::parse(row.sink.as_deref()?)).flat_map(StoredSinkName::tables);
 
-    let tables = BTreeSet::from_iter(tables.filter(|table| !has_pattern(table)));
-    tables.into_iter().map(str::to_owned).collect()
+    BTreeSet::from_iter(tables).into_iter().map(str::to_owned).collect()
 }
 
 /// Describes how `--to stored` changes the sink and the table that the offsets of a topic belong to.

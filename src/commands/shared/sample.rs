@@ -9,8 +9,9 @@ use oncesink::config::{KafkaSection, SinkSection};
 use oncesink::internal::kafka::{Monitor, MonitorError, PartitionBounds};
 use oncesink::internal::store::controls::EventFilter;
 use oncesink::internal::store::events::EventKind;
-use oncesink::position::StartPolicy;
-use oncesink::{BadRecord, Part, Record, SinkError, TopicPartition};
+use oncesink::letters::{DeadLetterFilter, DeadLetterTally, NEW};
+use oncesink::position::{Interval, StartPolicy};
+use oncesink::{BadRecord, Part, Reason, Record, SinkError, TopicPartition};
 use serde_json::value::RawValue;
 
 use super::{cluster, duplicates};
@@ -31,6 +32,8 @@ const SKIPS_MAX: usize = 1000;
 /// Approximate limits for the records of one topic that `check` reads.
 const WINDOW_RECORDS_MAX: usize = 10_000;
 const WINDOW_BYTES_MAX: usize = 32 << 20;
+/// The number of missing tables for which `check` reads a dead letter, each with a request of its own.
+const MISSING_TABLES_MAX: usize = 100;
 
 /// The records that a sink will read next, and the newest records of the topic. `check` adds further records,
 /// and calls them all the *window*.
@@ -44,6 +47,8 @@ pub(crate) struct TopicSample {
     between: Vec<Part>,
     /// The records before the waiting ones, as far as they have been read.
     recent: Vec<Part>,
+    /// Records that were saved as dead letters because their table was missing.
+    without_table: Vec<Part>,
     /// For each partition, the offsets that precede the waiting records.
     history: Vec<(TopicPartition, PartitionBounds)>,
     /// Whether some waiting records have not been read.
@@ -156,6 +161,45 @@ impl TopicSample {
         }
     }
 
+    /// Reads the oldest dead letter of each missing table from Kafka. A problem with the table of dead letters is
+    /// reported by a separate check.
+    pub(crate) async fn read_letters_without_table(
+        &mut self,
+        context: &CommandContext,
+        monitor: &Monitor,
+        sink: &SinkSection,
+    ) -> Result<(), MonitorError> {
+        let Ok(store) = context.store(sink) else { return Ok(()) };
+        let Ok(letters) = store.letters() else { return Ok(()) };
+        let Some(topic) = self.stored.keys().next().map(|place| place.topic.to_string()) else {
+            return Ok(());
+        };
+        let filter = DeadLetterFilter {
+            places: vec![(topic, None, None)],
+            reason: Some(Reason::MissingTable.code().to_owned()),
+            status: Some(NEW.to_owned()),
+            column: None,
+        };
+
+        let mut tables = BTreeSet::new();
+        for DeadLetterTally { place, .. } in letters.count(&filter).await.unwrap_or_default() {
+            let Some((_, read)) = self.history.iter().find(|(of, _)| *of == place) else { continue };
+            let retained = Interval { from: read.log_start, to: read.last_stable };
+
+            for letter in
+                letters.list(&filter, &place, retained, WINDOW_RECORDS_MAX).await.unwrap_or_default()
+            {
+                if tables.len() < MISSING_TABLES_MAX && tables.insert(letter.table) {
+                    let one =
+                        PartitionBounds { log_start: letter.offset, last_stable: letter.offset + 1, ..*read };
+                    self.without_table
+                        .extend(monitor.first_records(&sink.group, &[(place.clone(), one)], 1).await?);
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Returns whether the sink has ever run on this topic.
     pub(crate) fn has_stored_offsets(&self) -> bool {
         !self.stored.is_empty()
@@ -206,14 +250,16 @@ impl TopicSample {
         all.filter(|record| seen.insert((record.partition(), record.offset()))).collect()
     }
 
-    /// Returns the waiting records of the window, or the newest ones if none is waiting.
+    /// Returns the waiting records of the window, or the newest ones if none is waiting. The dead letters that lack
+    /// a table follow them.
     pub(crate) fn pending(&self) -> Vec<Record<'_>> {
-        if !self.has_waiting() {
-            return self.newest.iter().flat_map(Part::records).collect();
-        }
+        let mut records = if self.has_waiting() {
+            Vec::from_iter(self.window().into_iter().filter(|record| self.is_waiting(record)))
+        } else {
+            Vec::from_iter(self.newest.iter().flat_map(Part::records))
+        };
 
-        let mut records = self.window();
-        records.retain(|record| self.is_waiting(record));
+        records.extend(self.without_table.iter().flat_map(Part::records));
         records
     }
 

@@ -3,8 +3,6 @@
 //! This module must not create or alter a target table.
 
 use oncesink::config::SinkSection;
-use oncesink::internal::members::JoiningTable;
-use oncesink::internal::tables::TargetTable;
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::tables::{Managed, TableAlteration, none_dropped};
 use oncesink::{Part, Record, command_hints};
@@ -207,26 +205,4 @@ pub(crate) async fn forget_dropped(
         format!("{}: table {} was dropped and {outlook}", sink.name, one.table)
     };
     Ok(gone.iter().map(line).collect())
-}
-
-/// Records the tables that a topic was written to as members of its patterns. Call this before a `reset` changes
-/// the target that its offsets belong to. `stored` has the tables that they list.
-pub(crate) async fn keep_as_members(
-    context: &CommandContext,
-    sink: &SinkSection,
-    topic: &str,
-    stored: Vec<String>,
-) -> Result<(), CliError> {
-    let connector = context.registry.connector(sink)?;
-    let members = connector.tables_of_patterns(sink, topic, stored, &crate::commands::operator_name()).await;
-    let members = members.map_err(|error| CliError::configuration(format!("{}: {error}", sink.name)))?;
-
-    let store = context.store(sink)?;
-    let joining = members.into_iter().map(|name| JoiningTable {
-        topic: topic.to_owned(),
-        table: TargetTable::new(name, None, false),
-        counts_rows: false,
-    });
-    let joined = async { store.tables()?.join(&Vec::from_iter(joining)).await };
-    joined.await.map_err(|failure| sink_error(sink, failure))
 }

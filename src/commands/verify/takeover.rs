@@ -15,6 +15,7 @@ pub(super) fn incomplete_verdict(report: &SinkReport) -> String {
         "not_started" => "the group lacks an offset",
         "expired_unread" => "Kafka has deleted unread records",
         "no_table" => "a table does not exist",
+        "table_pattern" => "the tables that records name were not compared",
         "unusable_table" => "a table cannot be used",
         "unreadable_log" => "the group's offsets do not fit the topic",
         _ => "the sink cannot be compared",

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink::config::OnBadRecord;
+use oncesink::internal::members::AcceptedRows;
 use oncesink::mysql::Mysql;
 use oncesink::plan::ConfiguredTableMappings as Mappings;
 use oncesink::position::StartPolicy;
@@ -284,7 +285,7 @@ impl Connector for Claimed {
             gate: Arc::default(),
             policy: OnBadRecord::DeadLetter,
             inbox: None,
-            accepts_rows: false,
+            accepted_rows: AcceptedRows::None,
             swaps: None,
             gaps: None,
             must_reopen_sink: reread,

@@ -66,9 +66,14 @@ pub(crate) async fn read<S: SqlStore>(
         membership.in_use.entry(table.clone()).or_default().insert(topic.clone());
     }
 
-    let partitions = history::read(session, Some(group)).await?.into_values().flatten();
-    let taken_over = partitions.filter(|(_, history)| history.was_taken_over);
-    membership.taken_over = taken_over.map(|(place, _)| place.topic.to_string()).collect();
+    for (place, history) in history::read(session, Some(group)).await?.into_values().flatten() {
+        if history.was_taken_over {
+            membership.taken_over.insert(place.topic.to_string());
+        }
+        if history.was_reset_before_start {
+            membership.reread.insert(place.topic.to_string());
+        }
+    }
     Ok(membership)
 }
 

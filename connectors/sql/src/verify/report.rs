@@ -294,11 +294,12 @@ impl SinkReport {
 
     /// Returns the codes of the gaps that [need attention](Self::needs_attention).
     pub fn codes_for_attention(&self) -> BTreeSet<&'static str> {
-        const CODES: [&str; 7] = [
+        const CODES: [&str; 8] = [
             "stopped",
             "expired_unread",
             "not_started",
             "no_table",
+            "table_pattern",
             "unusable_table",
             "unsupported_target",
             "unreadable_log",

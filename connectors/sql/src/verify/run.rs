@@ -361,7 +361,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
                     "the tables that the records of {topic} name were not compared, because {reader} has not \
                      recorded them. To compare a table, give it a mapping with a fixed name"
                 );
-                gaps.push(VerificationGap::new("no_table", message));
+                gaps.push(VerificationGap::new("table_pattern", message));
             }
         }
         gaps

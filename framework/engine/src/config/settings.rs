@@ -9,6 +9,7 @@ use super::{KafkaSection, SinkSection};
 use crate::clients::kafka;
 use crate::clients::schemas::Schemas;
 use crate::model::inbox::DedupeOptions;
+use crate::model::members::AcceptedRows;
 use crate::model::settings::{BadRecordsMax, BatchLimits, SinkSettings, defaults, owner};
 use crate::model::store::controls::DeadLetterRangeSource;
 
@@ -35,6 +36,11 @@ pub(crate) struct SinkConfig {
 }
 
 impl SinkConfig {
+    /// Returns which rows a table may have when the sink first writes it.
+    pub(crate) fn accepted_rows(&self) -> AcceptedRows {
+        AcceptedRows::of(self.into_rows, self.start, self.start_group.as_deref())
+    }
+
     /// Takes every option of a sink's section.
     pub(crate) fn from_section(kafka: &KafkaSection, sink: &SinkSection) -> Self {
         Self {

@@ -11,6 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::error::{Class, Failure};
+use crate::model::position::StartPolicy;
 use crate::model::recorded_keys::RecordedKeys;
 use crate::model::sink::SinkFacts;
 use crate::model::tables::{TableAlteration, Tables, TargetTable, is_passing, needs_operator, waited_for};
@@ -42,12 +43,39 @@ pub struct Membership {
     pub keys: RecordedKeys,
     /// The topics whose first offsets came from another consumer or from a `reset`.
     pub taken_over: BTreeSet<String>,
+    /// The topics that a `reset` has moved before their first offsets.
+    pub reread: BTreeSet<String>,
 }
 
 impl Membership {
     /// Returns whether a table is in use for a topic.
     pub fn has(&self, topic: &str, table: &str) -> bool {
         self.in_use.get(table).is_some_and(|topics| topics.contains(topic))
+    }
+}
+
+/// Which rows the options of a sink accept in a table that joins a pattern.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum AcceptedRows {
+    /// A table must be empty.
+    #[default]
+    None,
+    /// A table may have the rows of the records before the sink's first offsets.
+    BeforeStart,
+    /// A table may have any rows.
+    Any,
+}
+
+impl AcceptedRows {
+    /// Interprets the options `into_rows` and `start`.
+    pub fn of(into_rows: bool, start: StartPolicy, start_group: Option<&str>) -> Self {
+        if into_rows {
+            Self::Any
+        } else if start == StartPolicy::Latest || start_group.is_some() {
+            Self::BeforeStart
+        } else {
+            Self::None
+        }
     }
 }
 
@@ -59,8 +87,7 @@ pub struct TableRequest {
     /// Whether all members are opened too.
     pub opens_members: bool,
     pub membership: Membership,
-    /// Whether a first start would accept a table that has rows.
-    pub accepts_rows: bool,
+    pub accepted_rows: AcceptedRows,
     /// The tables that were to be created, each with the explanation in case it is still missing.
     pub uncreated: BTreeMap<String, String>,
 }
@@ -73,7 +100,10 @@ impl TableRequest {
 
     /// Returns whether a table may have rows when it joins the pattern of a topic.
     pub fn may_have_rows(&self, topic: &str) -> bool {
-        self.accepts_rows || self.membership.taken_over.contains(topic)
+        let Membership { taken_over, reread, .. } = &self.membership;
+        let continues = self.accepted_rows == AcceptedRows::BeforeStart || taken_over.contains(topic);
+
+        self.accepted_rows == AcceptedRows::Any || (continues && !reread.contains(topic))
     }
 }
 
@@ -114,8 +144,8 @@ pub(crate) struct TableAdmission {
 }
 
 impl TableAdmission {
-    pub(crate) fn new(accepts_rows: bool) -> Self {
-        Self { request: TableRequest { accepts_rows, ..TableRequest::default() } }
+    pub(crate) fn new(accepted_rows: AcceptedRows) -> Self {
+        Self { request: TableRequest { accepted_rows, ..TableRequest::default() } }
     }
 
     /// Begins a round. The caller must open the sink for the result, and pass that sink to [`Self::admit`].

@@ -65,12 +65,6 @@ pub struct SinkSettings {
 }
 
 impl SinkSettings {
-    /// Returns whether a first start accepts a table that has rows, even without a takeover.
-    #[doc(hidden)]
-    pub fn accepts_rows(&self) -> bool {
-        self.into_rows || self.start == StartPolicy::Latest
-    }
-
     /// Creates settings with the defaults of the configuration file, for an embedding program.
     pub fn of(name: &str, brokers: &str, topics: &[&str]) -> Self {
         Self {

@@ -132,7 +132,11 @@ impl HistoryBuilder {
                 self.jumps.push((place, OffsetJump { from: Some(0), ..jump }));
             }
             _ => {
-                history.was_reset |= kind == EventKind::Reset;
+                if kind == EventKind::Reset {
+                    let first = self.jumps.iter().find(|(moved, _)| *moved == place);
+                    history.was_reset = true;
+                    history.was_reset_before_start |= first.is_some_and(|(_, first)| to < first.to);
+                }
                 if from.is_none() && kind != EventKind::Started {
                     // A first offset belongs to a new partition, unless partition 0 has just got one too.
                     let latest = self.jumps.iter().rfind(|(moved, _)| *moved == first_partition);

@@ -266,8 +266,8 @@ impl Sampler {
 
         let open = async {
             let membership = tables::of(&*self.store)?.membership().await?;
-            let accepts_rows = self.settings.accepts_rows() || self.settings.start_group.is_some();
-            let request = TableRequest { named, membership, accepts_rows, ..TableRequest::default() };
+            let accepted_rows = self.settings.accepted_rows();
+            let request = TableRequest { named, membership, accepted_rows, ..TableRequest::default() };
             open_named_erased(&self.store, self.store.connect().await?, &*self.sink, &request).await
         };
         let (_, sink) = in_time(open).await?;

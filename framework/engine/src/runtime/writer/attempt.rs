@@ -16,6 +16,7 @@ use crate::model::custom_sink::stray_commit;
 use crate::model::error::{BadRecord, Class, Failure, SinkError};
 use crate::model::hazards::refuse_own_hazards;
 use crate::model::inbox::DedupePlan;
+use crate::model::members::AcceptedRows;
 use crate::model::recorded_keys::check_and_record_keys;
 use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
@@ -135,8 +136,8 @@ pub struct WriteAttempt {
     /// Lets the writer withdraw the attempt, which cancels it, until COMMIT is sent.
     pub gate: Arc<CommitGate>,
     pub policy: OnBadRecord,
-    /// Whether a table that has rows may join a pattern.
-    pub accepts_rows: bool,
+    /// Which rows a table may have when it joins a pattern.
+    pub accepted_rows: AcceptedRows,
     /// The deduplication state, if the sink has `dedupe`.
     pub inbox: Option<Arc<DedupeState>>,
     /// The check for swapped tables, if the attempt belongs to a running sink.

@@ -41,7 +41,7 @@ impl WriteAttempt {
 
     async fn admit_tables(&self, mut connection: SinkConnection) -> Result<SinkConnection, Failure> {
         let (tables, records) = (tables::of(&*self.store)?, Vec::from_iter(self.batch.records()));
-        let mut admission = TableAdmission::new(self.accepts_rows);
+        let mut admission = TableAdmission::new(self.accepted_rows);
 
         loop {
             let SinkConnection { session, sink: previous } = connection;

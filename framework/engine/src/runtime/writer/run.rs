@@ -48,6 +48,7 @@ use crate::model::accounting::TopicCounts;
 use crate::model::batch::{Batch, Part};
 use crate::model::custom_sink::AfterCommitQueue;
 use crate::model::error::Failure;
+use crate::model::members::AcceptedRows;
 use crate::model::record::TopicPartition;
 use crate::model::settings::{BadRecordsMax, BatchLimits, OnBadRecord};
 use crate::model::store::Settled;
@@ -96,8 +97,8 @@ pub(crate) struct WriterSettings {
     pub(crate) group: Arc<str>,
     /// What to do with bad records.
     pub(crate) policy: OnBadRecord,
-    /// Whether a table that has rows may join a pattern.
-    pub(crate) accepts_rows: bool,
+    /// Which rows a table may have when it joins a pattern.
+    pub(crate) accepted_rows: AcceptedRows,
     /// The number of bad records at which the partition stops, because they indicate an outage.
     pub(crate) bad_records_max: Option<BadRecordsMax>,
     /// The log of bad records, which all writers of the sink share.

@@ -26,7 +26,7 @@ use crate::model::decision::Decision;
 use crate::model::error::{Class, Failure};
 use crate::model::hazards::refuse_own_hazards;
 use crate::model::inbox::{self, DedupeOptions};
-use crate::model::members::{TableAdmission, TableRequest};
+use crate::model::members::{AcceptedRows, TableAdmission, TableRequest};
 use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
 use crate::model::recorded_keys::check_keys;
@@ -308,7 +308,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let store = self.store;
         let (tables, part) = (tables::of(&**store)?, self.records(&pass.place, offsets).await?);
         let letters = Vec::from_iter(part.records());
-        let mut admission = TableAdmission::new(self.settings.accepts_rows());
+        let mut admission =
+            TableAdmission::new(AcceptedRows::of(self.settings.into_rows, self.settings.start, None));
 
         loop {
             let named = self.schemas.answer(&letters, || pass.sink.built_in().named_tables(&letters)).await?;

@@ -8,6 +8,10 @@ on_all!(
     filled_table_joins_only_where_a_first_start_would_accept_it,
     #[slow_on(mysql)]
     list_becomes_a_pattern_and_back,
+    #[slow_on(mysql, sqlite)]
+    filled_tables_join_after_a_takeover_until_their_records_are_read_again,
+    #[slow_on(mysql)]
+    members_follow_a_new_prefix,
     #[slow_on(sqlite)]
     other_sinks_see_the_members,
     #[slow_on(postgres, mysql)]
@@ -57,6 +61,40 @@ async fn list_becomes_a_pattern_and_back<H: TestDatabase>() {
         ("1 2 3".into(), "1 2 3".into())
     );
     pipeline.cli("verify").await.assert_success();
+}
+
+async fn filled_tables_join_after_a_takeover_until_their_records_are_read_again<H: TestDatabase>() {
+    let mut pipeline = with_tables::<H>(1, BY_TYPE, &["ev_a", "ev_b"]).await;
+    pipeline.schema.execute("INSERT INTO ev_a (id) VALUES (1); INSERT INTO ev_b (id) VALUES (2)").await;
+    send(&pipeline, [event(0, "a", 1), event(0, "b", 2), event(0, "a", 3)]).await;
+    let old = format!("old-{}", pipeline.topic);
+    pipeline.kafka.commit_offsets(&old, &pipeline.topic, &[(0, 2)]).await;
+    pipeline.sink_lines = format!("start = 'group:{old}'\n{BY_TYPE}");
+
+    pipeline.run_until_end().await;
+    assert_eq!((ids(&pipeline, "ev_a").await, members(&pipeline).await), ("1 3".into(), "ev_a".into()));
+
+    // The reset cannot know about ev_b, which has the row of the second record.
+    pipeline.schema.execute("DELETE FROM ev_a").await;
+    pipeline.cli("reset @ --to earliest --reason r").await.assert_success();
+    assert_waits(&pipeline, 1, "holds rows that this sink has not written").await;
+}
+
+async fn members_follow_a_new_prefix<H: TestDatabase>() {
+    let mut pipeline = with_tables::<H>(1, BY_TYPE, &["ev_a", "ev_b"]).await;
+    send(&pipeline, [event(0, "a", 1), event(0, "b", 2)]).await;
+    pipeline.run_until_end().await;
+
+    pipeline.schema.execute("ALTER TABLE ev_a RENAME TO e_a; ALTER TABLE ev_b RENAME TO e_b").await;
+    pipeline.sink_lines = BY_TYPE.replace("ev_", "e_");
+    pipeline.cli("reset @ --to stored --reason r").await.assert_success();
+    send(&pipeline, [event(0, "a", 3)]).await;
+    pipeline.run_until_end().await;
+    assert_eq!(ids(&pipeline, "e_a").await, "1 3");
+
+    // No record has named e_b since.
+    pipeline.schema.execute("DELETE FROM e_a").await;
+    pipeline.cli("reset @ --to earliest --reason r").await.assert_failure(1, "a second time");
 }
 
 async fn other_sinks_see_the_members<H: TestDatabase>() {

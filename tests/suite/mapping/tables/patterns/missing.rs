@@ -58,6 +58,8 @@ async fn partition_waits_until_the_printed_table_exists<H: TestDatabase>() {
 async fn dead_letters_of_a_missing_table_are_replayed<H: TestDatabase>() {
     let pipeline = with_tables::<H>(1, &format!("on_bad_record = 'dead-letter'\n{BY_TYPE}"), &["ev_a"]).await;
     send(&pipeline, [event(0, "b", 1), event(0, "a", 2), event(0, "b", 3)]).await;
+    // The dead letters are not among the newest records.
+    send(&pipeline, (4..2000).map(|id| event(0, "a", id))).await;
     pipeline.cli("run --until-end").await;
     assert_eq!(letters(&pipeline).await, "0:missing_table 2:missing_table");
 

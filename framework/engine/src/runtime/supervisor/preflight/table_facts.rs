@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::config::SinkConfig;
 use crate::model::error::{Class, Failure};
-use crate::model::position::StartPolicy;
+use crate::model::members::AcceptedRows;
 use crate::model::recorded_keys::check_and_record_keys;
 use crate::model::store::Store;
 use crate::model::store::events::TableAccess;
@@ -25,8 +25,7 @@ pub(super) async fn record_table_facts(
     check_and_record_keys(store, sink.facts(), &targets.iter().map(|(topic, _)| topic.to_string()).collect())
         .await?;
 
-    let accepts_rows =
-        settings.into_rows || settings.start_group.is_some() || settings.start == StartPolicy::Latest;
+    let accepts_rows = settings.accepted_rows() != AcceptedRows::None;
 
     let mut declarations = BTreeSet::new();
     let mut unchecked = BTreeMap::new();

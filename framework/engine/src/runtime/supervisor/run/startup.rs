@@ -220,7 +220,7 @@ impl SessionInputs<'_> {
             timeout: settings.timeout,
             group: Arc::clone(&settings.group),
             policy: settings.on_bad_record,
-            accepts_rows: settings.accepts_rows(),
+            accepted_rows: settings.accepted_rows(),
             bad_records_max: settings.bad_records_max,
             schemas: settings.schemas.clone(),
             monitor: self.checked.monitor.clone(),

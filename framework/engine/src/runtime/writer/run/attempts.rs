@@ -52,7 +52,7 @@ impl WriterLoop {
             steps,
             gate: Arc::clone(&self.gate),
             policy: self.settings.policy,
-            accepts_rows: self.settings.accepts_rows,
+            accepted_rows: self.settings.accepted_rows,
             inbox: self.settings.inbox.clone(),
             swaps: Some(Arc::clone(&self.settings.swaps)),
             gaps: Some(Arc::clone(&self.settings.gaps)),

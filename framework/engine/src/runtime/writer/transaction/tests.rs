@@ -13,6 +13,7 @@ use crate::model::batch::{Batch, Part, SliceBuilder};
 use crate::model::custom_sink::DEFAULT_TIMEOUT;
 use crate::model::dead_letter::DeadLetter;
 use crate::model::error::Reason;
+use crate::model::members::AcceptedRows;
 use crate::model::settings::OnBadRecord;
 use crate::model::sink::Sink;
 use crate::model::store::{
@@ -120,7 +121,7 @@ impl ScriptedStore {
             gate: Arc::clone(&self.gate),
             policy: self.policy,
             inbox: None,
-            accepts_rows: false,
+            accepted_rows: AcceptedRows::None,
             swaps: None,
             gaps: None,
             must_reopen_sink: false,
