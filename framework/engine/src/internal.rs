@@ -156,8 +156,8 @@ pub mod store {
 
 pub mod members {
     pub use crate::model::members::{
-        CREATED_MAX, JoiningTable, Membership, NamedTable, TableCreation, TableRequest, has_pattern,
-        read_membership, with_members,
+        AcceptedRows, CREATED_MAX, JoiningTable, Membership, NamedTable, TableCreation, TableRequest,
+        has_pattern, read_membership, with_members,
     };
     pub use crate::runtime::writer::open_named_on;
 }
