@@ -64,6 +64,22 @@ async fn a_trigger_that_routes_rows_gives_no_key_a_second_row() {
 }
 
 #[tokio::test]
+async fn a_routing_trigger_that_replaces_rows_sees_every_upsert() {
+    for route in [
+        "INSERT INTO archive VALUES (NEW.ext, NEW.v * 10) ON CONFLICT (ext) DO UPDATE SET v = excluded.v;",
+        "DELETE FROM t WHERE ext = NEW.ext; INSERT INTO archive VALUES (NEW.ext, NEW.v * 10);",
+    ] {
+        let trigger = row_trigger("BEFORE INSERT", &format!("{route} RETURN NULL;"));
+        let setup = format!("{PARENT} {ARCHIVE} GRANT ALL ON archive TO @role; {trigger}");
+        let mut fixture = Fixture::on_postgres(&setup, UPSERT).await;
+
+        assert!(fixture.write([(1, ONE)]).await.is_empty());
+        assert!(fixture.write([(1, TWO)]).await.is_empty());
+        assert_eq!(fixture.query(ROWS).await, "archive:1=20", "{route}");
+    }
+}
+
+#[tokio::test]
 async fn a_trigger_may_create_the_first_heir() {
     let route = "CREATE TABLE IF NOT EXISTS archive (PRIMARY KEY (ext)) INHERITS (t);
                  INSERT INTO archive VALUES (NEW.*); RETURN NULL;";

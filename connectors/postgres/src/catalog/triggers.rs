@@ -228,11 +228,34 @@ impl Table {
     /// Returns whether a trigger may insert a proposed row into another table instead, as one does that routes
     /// rows to the heirs.
     pub(crate) fn triggers_redirect_rows(&self) -> bool {
-        self.behaviour.triggers.iter().any(|trigger| {
+        self.redirecting_code().next().is_some()
+    }
+
+    /// Returns whether such a trigger may also change the proposed row, or replace the stored one. An UPDATE of
+    /// the heir would bypass that.
+    pub(crate) fn triggers_must_see_every_upsert(&self) -> bool {
+        const REPLACING: [&str; 4] = ["conflict", "update", "delete", "merge"];
+
+        self.redirecting_code().any(|code| {
+            // The strings are included, because they can be dynamic SQL.
+            let mut words = code.iter().flat_map(|word| word.split_whitespace());
+            let is_assignment = |words: &[String]| {
+                [";", "begin", "then", "else", "loop", "into"].contains(&&*words[0]) && words[1] == "new"
+            };
+
+            words.any(|word| {
+                REPLACING.iter().any(|verb| word.trim_start_matches('\'').eq_ignore_ascii_case(verb))
+            }) || code.windows(2).any(is_assignment)
+        })
+    }
+
+    fn redirecting_code(&self) -> impl Iterator<Item = &[String]> {
+        let redirecting = self.behaviour.triggers.iter().filter(|trigger| {
             let has = |words: &[&str]| trigger.code.windows(words.len()).any(|code| code == words);
             let sees_proposal = trigger.is_for_each_row && trigger.is_before && trigger.on_insert;
             sees_proposal && has(&["return", "null"]) && (has(&["insert", "into"]) || has(&["execute"]))
-        })
+        });
+        redirecting.map(|trigger| &trigger.code[..])
     }
 
     /// Returns whether an INSERT should have only one row. The server fires AFTER triggers at the end of the

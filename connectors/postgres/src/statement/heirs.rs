@@ -37,7 +37,7 @@ impl<'t> HeirLookup<'t> {
     /// Returns `None` unless rows with these columns can have their own row in an heir.
     pub(super) fn new(step: &Step<'t>, columns: &[usize]) -> Option<Self> {
         let table = &*step.table_changes.table;
-        if table.heir_keys.is_empty() || !is_upsert(step) {
+        if table.heir_keys.is_empty() || !is_upsert(step) || table.triggers_must_see_every_upsert() {
             return None;
         }
 
