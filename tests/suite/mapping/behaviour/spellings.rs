@@ -9,6 +9,7 @@ cases!(
     a_mysql_source_is_exempt only mysql "other databases refuse a key with such a collation",
     a_record_key_with_another_spelling_is_bad_in_every_mode only mysql "other databases refuse a key with such a collation",
     replaced_rows_keep_their_spelling_apart only mysql "other databases refuse a key with such a collation",
+    another_mapping_of_the_table_hides_no_spelling only mysql "other databases refuse a key with such a collation",
     two_spellings_of_a_uuid_are_one_key only mysql "other databases refuse a key with such a collation",
     round_and_a_key_from_the_value_merge_spellings only mysql "other databases refuse a key with such a collation",
     events_from_mysql_are_exempt_outside_a_copy only mysql "other databases refuse a key with such a collation",
@@ -137,6 +138,19 @@ fn replaced_rows_keep_their_spelling_apart() -> Case {
     .fillers([lines("f{n}", 0)], "DELETE FROM t WHERE n = 0")
     .bad([bad_at("t", 1), bad_at("t", 2), bad_at("t", 3)])
     .rows("SELECT k, n FROM t ORDER BY n", ["ab|1", "ab|1", "ef|4", "ef|4", "cd|9"])
+}
+
+fn another_mapping_of_the_table_hides_no_spelling() -> Case {
+    const BOTH: &str = "{ table = 't', mode = 'upsert', delete = 'none', when.'value.n' = 2 }, \
+                        { table = 't', mode = 'upsert', delete = 'none', when.'value.n' = 3, key_from = 'value' }";
+
+    Case::variants(
+        &format!("{VARIANT}; INSERT INTO t VALUES ('ab', 1)"),
+        &[("t", BOTH)],
+        &[v(r#"{"k":"cd","n":3}"#), put("AB", 2)],
+    )
+    .bad([bad_at("t", 1)])
+    .rows("SELECT k, n FROM t ORDER BY n", ["ab|1", "cd|3"])
 }
 
 /// The last two keys have a letter that no UUID has.

@@ -61,7 +61,8 @@ impl<'m, T: Table> TargetStage<'m, T> {
         }
 
         let pass = &mut self.passes[index];
-        if pass.examined_part.replace(pending.from.part) != Some(pending.from.part)
+        if !pending.mapping.spelled_columns.is_empty()
+            && pass.examined_part.replace(pending.from.part) != Some(pending.from.part)
             && pending.mapping.must_keep_spellings_apart(pending.step.input.value)
         {
             pass.spelled_columns = &pending.mapping.spelled_columns;
