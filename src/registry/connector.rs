@@ -15,7 +15,6 @@ use oncesink::internal::store::events::{TableAccess, TableKeys};
 use oncesink::internal::tables::{check_keys, table_diagnostics};
 use oncesink::letters::{self, AcceptedRisks, DeadLetterFilter, RecordReadSettings, ReplayReport};
 use oncesink::plan::Diagnostic;
-use oncesink::position::StartPolicy;
 use oncesink::store::operator_rules::CommandError;
 use oncesink::{
     ConfigSource, Failure, OperableStore, Record, Sink, SinkError, SinkSettings, SinkTask, StartupCheckReport,

@@ -174,12 +174,11 @@ impl TopicSample {
         let Some(topic) = self.stored.keys().next().map(|place| place.topic.to_string()) else {
             return Ok(());
         };
-        let filter = DeadLetterFilter {
-            places: vec![(topic, None, None)],
-            reason: Some(Reason::MissingTable.code().to_owned()),
-            status: Some(NEW.to_owned()),
-            column: None,
-        };
+
+        let mut filter = DeadLetterFilter::default();
+        filter.places.push((topic, None, None));
+        filter.reason = Some(Reason::MissingTable.code().to_owned());
+        filter.status = Some(NEW.to_owned());
 
         let mut tables = BTreeSet::new();
         for DeadLetterTally { place, .. } in letters.count(&filter).await.unwrap_or_default() {
