@@ -17,7 +17,9 @@ pub(super) async fn keep(
     stored: &[String],
 ) -> Result<(), CliError> {
     let (store, failed) = (context.store(sink)?, |failure| sink_error(sink, failure));
-    let tables = store.tables().map_err(failed)?;
+    // The key of a Redis sink has placeholders too.
+    let Ok(tables) = store.tables() else { return Ok(()) };
+
     let (patterns, mut names): (Vec<String>, Vec<String>) =
         stored.iter().cloned().partition(|table| has_pattern(table));
 

@@ -50,7 +50,10 @@ async fn invalid_options_are_reported_with_their_section() {
     let fixture = Fixture::new("keys", "CREATE TABLE t (n integer, note text)").await;
     for (config, expected) in [
         (r#"{"table":{"table":"a.b.c"}}"#, "[sinks.<name>.table]: table = \"a.b.c\" has more than one dot"),
-        (r#"{"tables":{"t":{"table":"${key}"}}}"#, "[sinks.<name>.tables.\"t\"]: unknown ${key}"),
+        (
+            r#"{"tables":{"t":{"table":"${key}"}}}"#,
+            "[sinks.<name>.tables.\"t\"]: table = \"${key}\" has no fixed text",
+        ),
         (r#"{"tables":{"t":{"table":"no_such.t"}}}"#, "no table no_such.t"),
         (r#"{"table":{"zone":"Mars/Olympus"}}"#, "zone = \"Mars/Olympus\" is not known"),
         (r#"{"table":{"unknown_fields":"column:extra"}}"#, "has no such column (it has n, note)"),

@@ -20,6 +20,7 @@ pub static MYSQL: SqlDialect = SqlDialect {
     },
     names: NameRules {
         quotes: ['`', '`'],
+        system_schemas: &["information_schema", "mysql", "performance_schema", "sys"],
         comparison_form: str::to_lowercase,
         error: name_error,
         system_columns: &["db_row_id", "db_trx_id", "db_roll_ptr", "fts_doc_id"],

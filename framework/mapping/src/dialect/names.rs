@@ -22,6 +22,8 @@ pub struct NameRules {
     pub system_prefix: Option<&'static str>,
     /// Whether the database refuses to create a table with that prefix.
     pub reserves_system_prefix: bool,
+    /// The schemas in which the database keeps its own tables, in lower case.
+    pub system_schemas: &'static [&'static str],
 }
 
 impl NameRules {
@@ -34,6 +36,7 @@ impl NameRules {
         avoided_columns: &[],
         system_prefix: None,
         reserves_system_prefix: false,
+        system_schemas: &["information_schema"],
     };
 }
 

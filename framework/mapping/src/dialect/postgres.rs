@@ -24,6 +24,7 @@ pub static POSTGRES: SqlDialect = SqlDialect {
         error: |name| (name.len() > 63).then_some("is longer than 63 bytes"),
         system_columns: &["tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"],
         system_prefix: Some("pg_"),
+        system_schemas: &["information_schema", "pg_catalog", "pg_toast"],
         ..NameRules::STANDARD
     },
     types: TypeRules {

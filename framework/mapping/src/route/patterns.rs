@@ -27,10 +27,6 @@ use crate::table::column::Table;
 /// The limit in bytes for each part of a name, on a database that has none.
 const NAME_MAX: usize = 255;
 
-/// The schemas in which the bundled databases keep their own tables.
-const SYSTEM_SCHEMAS: [&str; 6] =
-    ["information_schema", "pg_catalog", "pg_toast", "mysql", "performance_schema", "sys"];
-
 /// The mappings of one pattern.
 #[derive(Debug)]
 pub(crate) struct PatternRoutes {
@@ -69,7 +65,8 @@ impl PatternRoutes {
 
 /// Returns what a table is if no record may name it, as in `is a system table`.
 pub(crate) fn forbidden_table(name: &TableName, dialect: &SqlDialect) -> Option<&'static str> {
-    let is_system_schema = |schema: &String| SYSTEM_SCHEMAS.contains(&schema.to_lowercase().as_str());
+    let is_system_schema =
+        |schema: &String| dialect.names.system_schemas.contains(&schema.to_lowercase().as_str());
     let has_system_prefix = dialect.names.system_prefix.is_some_and(|prefix| {
         dialect.names.reserves_system_prefix && name.table.to_ascii_lowercase().starts_with(prefix)
     });
