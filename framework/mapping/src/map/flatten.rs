@@ -44,12 +44,10 @@ pub(crate) struct RowFlattener {
     key_columns: BTreeMap<usize, usize>,
     /// Whether a column stores the unmapped fields, so that a field whose slot is filled is not lost.
     keeps_unmapped: bool,
-    /// Whether an object that is null also stays unmapped, so that it clears the fields that were merged into it.
-    keeps_nulls: bool,
+    /// Whether unknown fields are merged. A null and an array then stay unmapped, to replace what is stored.
+    merges_fields: bool,
     /// Whether `unknown_fields` applies to the rest of an array from which a path selects an element.
     checks_other_elements: bool,
-    /// Whether the unknown fields are merged into a stored document.
-    merges_fields: bool,
 }
 
 /// A nested field whose joined name is that of another field, although only one of them can fill a column.
@@ -83,9 +81,8 @@ impl RowFlattener {
             projections: mapping.projections.iter().map(named).collect(),
             key_slots: mapping.key_fields_in_value.iter().map(|(_, slot)| *slot).collect(),
             literal_slots,
-            keeps_nulls: mapping.section.merges_into_rows(),
+            merges_fields: mapping.section.merges_into_rows(),
             checks_other_elements: mapping.checks_nested_fields,
-            merges_fields: mapping.merge.fields.is_some(),
             keeps_unmapped: matches!(mapping.unknown, UnknownFieldPolicy::Column(_)),
         })
     }
@@ -234,7 +231,7 @@ impl<'b> FlatteningPass<'_, 'b> {
             let before = self.nulls.len();
             self.nulls
                 .extend(flattener.slots_below(name).filter(|(rest, _)| has(rest)).map(|(_, slot)| slot));
-            if flattener.keeps_nulls && projection != Some(&Projection::All) {
+            if flattener.merges_fields && projection != Some(&Projection::All) {
                 return Ok(Some(UnmappedFieldPart::Whole(node.raw)));
             }
             if self.nulls.len() > before {

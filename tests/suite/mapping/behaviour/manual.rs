@@ -49,6 +49,11 @@ async fn every_example_gives_its_rows() {
             let [("sql", ddl), ("toml", file), (topic, records), (table, rows)] = example else {
                 panic!("{name}: {example:?}")
             };
+            // Only the runtime opens the tables that records name. The tests in `tables::patterns` run it.
+            if file.contains("${value.") {
+                continue;
+            }
+
             let topic = topic.trim_start_matches("records ");
             let table = table.trim_start_matches("rows ");
             let records = records.lines().skip(1).map(|line| {

@@ -214,12 +214,12 @@ fn unread_elements_follow_an_explicit_option() -> Case {
 }
 
 fn merged_array_replaces_the_stored_one_although_it_is_read() -> Case {
-    const MERGE: &str =
-        "mode = 'upsert', delete = 'none', columns.tag = 'value.tags.0', unknown_fields = 'merge:rest'";
-    let query = |table: &str| format!("SELECT tag, replace(cast(rest AS char(99)), ' ', '') FROM {table}");
+    const MERGE: &str = "mode = 'upsert', delete = 'none', columns.tag = 'value.tags.0', unknown_fields = 'merge:rest', \
+         columns.rest.as = 'json-text'";
+    let query = |table: &str| format!("SELECT tag, replace(rest, ' ', '') FROM {table}");
 
     Case::variants(
-        "CREATE TABLE {t} (id integer PRIMARY KEY, tag varchar(9), rest json)",
+        "CREATE TABLE {t} (id integer PRIMARY KEY, tag varchar(9), rest text)",
         &[("plain", &format!("{{ {MERGE} }}")), ("flat", &format!("{{ {MERGE}, flatten = '_' }}"))],
         &[kv("1", r#"{"tags":["a","b"]}"#), kv("1", r#"{"tags":["c"]}"#)],
     )
