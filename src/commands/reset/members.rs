@@ -2,6 +2,7 @@
 
 use oncesink::config::SinkSection;
 use oncesink::internal::members::{JoiningTable, has_pattern};
+use oncesink::internal::store::StoredSinkName;
 use oncesink::internal::tables::{TargetTable, target_tables};
 use oncesink::store::TopicIdentity;
 
@@ -24,7 +25,8 @@ pub(super) async fn keep(
         stored.iter().cloned().partition(|table| has_pattern(table));
 
     // If one pattern replaces another, its tables have been renamed.
-    let configured = Vec::from_iter(target_tables(&topic.target).filter(|table| has_pattern(table)));
+    let target = StoredSinkName::without_name(&topic.target, &sink.name);
+    let configured = Vec::from_iter(target_tables(target).filter(|table| has_pattern(table)));
     let removed = Vec::from_iter(patterns.iter().filter(|old| !configured.contains(&old.as_str())));
     let added = Vec::from_iter(configured.iter().filter(|new| !patterns.iter().any(|old| old == *new)));
     if let ([old], [new]) = (&removed[..], &added[..]) {
