@@ -99,7 +99,7 @@ pub trait SinkFacts: Send + Sync {
         Vec::new()
     }
 
-    /// Returns whether the records of a topic name their tables. See [`members`](crate::model::members).
+    /// Returns whether the records of a topic name their tables.
     fn has_table_pattern(&self, topic: &str) -> bool {
         let _ = topic;
         false
