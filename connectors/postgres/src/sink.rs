@@ -50,6 +50,9 @@ impl Database for Postgres {
         if key.is_empty() && matches!(options.mode(), Mode::Upsert | Mode::Update) {
             catalog::refuse_deferrable_key(tx, &table, section).await?;
         }
+        if matches!(options.mode(), Mode::Upsert | Mode::InsertIgnore) {
+            catalog::heirs::require_tableoid(tx, &table, key).await?;
+        }
         catalog::check_replica_identity(tx, &table, operations, key).await?;
         if options.is_copy() || tx.is_replica() {
             let objects = catalog::read_objects(tx, &table).await?;

@@ -2,9 +2,12 @@
 //!
 //! The chunks of TimescaleDB do not count, because it makes ON CONFLICT search them.
 
+use oncesink_engine::SinkError;
 use sqlx::AssertSqlSafe;
 
 use super::Table;
+use super::requirements::table_error;
+use crate::quote;
 use crate::store::Tx;
 
 /// The condition that the index `i` is unique for all rows, and has only columns.
@@ -40,6 +43,37 @@ const HEIR_KEYS: &str = "
 /// Returns the value for [`Table::heir_keys`].
 pub(super) async fn read(tx: &mut Tx, table: &Table) -> Result<Vec<Vec<String>>, sqlx::Error> {
     query(tx, table, false).await
+}
+
+impl Table {
+    /// Returns whether an upsert with these key columns looks for its row in the heirs.
+    pub(crate) fn finds_key_in_heirs(&self, is_in_key: impl Fn(&String) -> bool) -> bool {
+        self.heir_keys.iter().any(|index| index.iter().all(&is_in_key))
+            && !self.triggers_must_see_every_upsert()
+    }
+}
+
+/// Fails if an upsert with this key must know the table of a row, and column privileges hide that.
+pub(crate) async fn require_tableoid(tx: &mut Tx, table: &Table, key: &[String]) -> Result<(), SinkError> {
+    const PRIVILEGE: &str = "SELECT has_column_privilege($1::oid, 'tableoid', 'SELECT'), current_user::text";
+
+    if !table.finds_key_in_heirs(|column| key.contains(column)) {
+        return Ok(());
+    }
+
+    let query = sqlx::query_as(PRIVILEGE).persistent(false).bind(table.oid);
+    let (is_granted, role): (bool, String) = query.fetch_one(tx.sql()).await?;
+    if is_granted {
+        return Ok(());
+    }
+
+    let problem = format!(
+        "has inheriting tables, and role {role} cannot see which of them has a row. GRANT SELECT (tableoid) ON {} \
+         TO {}",
+        table.sql(),
+        quote::identifier(&role)
+    );
+    Err(table_error(table, &problem))
 }
 
 /// Returns whether an heir has a unique index that none had when the table was read.

@@ -28,8 +28,8 @@ pub(super) struct HeirLookup<'t> {
     table: &'t Table,
     /// The keys that are unique in some heir. Only `insert-ignore` without a key can have several.
     keys: Vec<Vec<usize>>,
-    /// Whether a row that is in the parent gets the server's own upsert, so that the insert triggers see it. A
-    /// trigger that redirects rows would insert it a second time.
+    /// Whether a row that is in the parent gets the server's own upsert, so that the insert triggers see it.
+    /// A trigger that redirects rows would insert it a second time.
     pub(super) proposes_in_parent: bool,
 }
 
@@ -37,7 +37,7 @@ impl<'t> HeirLookup<'t> {
     /// Returns `None` unless rows with these columns can have their own row in an heir.
     pub(super) fn new(step: &Step<'t>, columns: &[usize]) -> Option<Self> {
         let table = &*step.table_changes.table;
-        if table.heir_keys.is_empty() || !is_upsert(step) || table.triggers_must_see_every_upsert() {
+        if table.heir_keys.is_empty() || !is_upsert(step) {
             return None;
         }
 
@@ -47,10 +47,7 @@ impl<'t> HeirLookup<'t> {
             [] => table.unique.iter().filter_map(|index| index.iter().map(column).collect()).collect(),
             key => vec![key.to_vec()],
         };
-        keys.retain(|key| {
-            let is_in_key = |name: &String| table.names(key).any(|column| column == name);
-            table.heir_keys.iter().any(|index| index.iter().all(is_in_key))
-        });
+        keys.retain(|key| table.finds_key_in_heirs(|name| table.names(key).any(|column| column == name)));
 
         let proposes_in_parent = step.operation == Operation::Insert
             && table.behaviour.insert_triggers.is_some()
@@ -60,8 +57,9 @@ impl<'t> HeirLookup<'t> {
 
     /// Returns the condition that `t` is the own row.
     ///
-    /// A subquery chooses its table. In the condition itself, the search for an index would be charged for each
-    /// row of a history, and the server would compile the statement. OFFSET keeps it out of the inner scan too.
+    /// A subquery chooses its table. In the condition itself, the search for an index would be charged for
+    /// each row of a history, and the server would compile the statement. OFFSET keeps it out of the inner
+    /// scan too.
     pub(super) fn is_own_row(&self, new: impl Fn(usize) -> String) -> String {
         let is_parent = self.is_parent();
 

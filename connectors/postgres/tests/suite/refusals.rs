@@ -96,6 +96,34 @@ async fn missing_privileges_are_reported_with_a_grant_statement() {
 }
 
 #[tokio::test]
+async fn column_privileges_must_show_which_heir_has_a_row() {
+    const UPSERT: &str = r#"{"table":{"mode":"upsert"}}"#;
+    let tables = "CREATE TABLE t (a integer PRIMARY KEY, b integer);
+                  CREATE TABLE history (PRIMARY KEY (a, b)) INHERITS (t)";
+    let fixture = Fixture::new("heir_grants", tables).await;
+    let schema = fixture.schema.name();
+    let role = format!("role_{schema}");
+    let grants = format!(
+        "CREATE ROLE {role} LOGIN; GRANT USAGE ON SCHEMA {schema} TO {role};
+         GRANT SELECT (a, b), INSERT (a, b), UPDATE (a, b) ON t TO {role}"
+    );
+    fixture.schema.execute(&grants).await;
+    let restricted = fixture.acting_as(&role);
+
+    // No row is looked up in a history.
+    restricted.put(UPSERT, &[r#"{"a":1,"b":1}"#]).await.unwrap();
+
+    let archive = "CREATE TABLE archive (PRIMARY KEY (a)) INHERITS (t); INSERT INTO archive VALUES (2, 0)";
+    fixture.schema.execute(archive).await;
+    let message = restricted.refusal(UPSERT, "t").await;
+    fixture.schema.execute(&message[message.find("GRANT").unwrap()..]).await;
+
+    restricted.put(UPSERT, &[r#"{"a":2,"b":1}"#]).await.unwrap();
+    assert_eq!(fixture.schema.count("t").await, 2);
+    assert_eq!(fixture.schema.count("archive WHERE b = 1").await, 1);
+}
+
+#[tokio::test]
 async fn partitioned_tables_take_rows() {
     let fixture = Fixture::new(
         "parted",
