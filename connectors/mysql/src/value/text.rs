@@ -65,7 +65,10 @@ pub(super) fn bytes(kind: &ColumnType, bytes: &[u8], out: &mut Vec<u8>) -> Resul
 
 #[cold]
 fn too_short(length: u32) -> ConversionError {
-    let what = format!("a value shorter than the column (set pad_to = {length} to append zero bytes)");
+    let what = format!(
+        "a value shorter than the column (if its source drops trailing zero bytes, as a binary log does, set \
+         pad_to = {length}; a truncated value would then become another one)"
+    );
     ConversionError::new(Reason::WrongType, what)
 }
 

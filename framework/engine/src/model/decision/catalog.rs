@@ -325,7 +325,9 @@ decisions! {
         options: ["fields", "header"],
         answers: [
             "Put its names into `fields`, and set `header = \"skip\"`."
-                => "The header is dropped, and the later lines are read in its order.",
+                => "The header is dropped, and the later lines are read in its order. `verify`, a replay and a \
+                    reload read the earlier records in that order too, so limit a repair to the later ones with \
+                    `--offsets`.",
             "Drop it with a mapping that has `mode = \"skip\"`."
                 => "The later lines are read in the order of `fields`, which must be that of the header. \
                     Earlier builds did this if they skipped the header or saved it as a dead letter.",
