@@ -191,8 +191,8 @@ impl<S: OperableStore, K: Sink<S>> TypedConnector<S, K> {
         self.config.clone().unwrap_or_else(|| Arc::new(parse))
     }
 
-    /// Opens the sink for these topics, with the members of its patterns. The caller must roll the transaction
-    /// back.
+    /// Opens the sink for these topics, with the members of its patterns. The caller must roll the
+    /// transaction back.
     async fn open(
         &self,
         sink: &SinkSection,
@@ -230,8 +230,8 @@ impl<S: OperableStore, K: Sink<S>> TypedConnector<S, K> {
         }
     }
 
-    /// Opens the sink for some records of one topic, and ends its transaction. Without records, a pattern gets its
-    /// members.
+    /// Opens the sink for some records of one topic, and ends its transaction. Without records, a pattern
+    /// gets its members.
     async fn open_for_samples(
         &self,
         sink: &SinkSection,

@@ -16,7 +16,8 @@ pub(super) async fn membership<S: OperableStore>(store: &S) -> Result<Membership
     }
 }
 
-/// Returns a sink with the members of its patterns. Their keys are not checked, because a reset can accept others.
+/// Returns a sink with the members of its patterns. Their keys are not checked, because a reset can accept
+/// others.
 pub(crate) async fn with_members<S: OperableStore, K: Sink<S>>(
     store: &S,
     sink: K,

@@ -1,5 +1,5 @@
-//! Converts Confluent's and Aiven's transform `ExtractTopic`, which renames each record's topic after one of its
-//! fields.
+//! Converts Confluent's and Aiven's transform `ExtractTopic`, which renames each record's topic after one of
+//! its fields.
 
 use super::transforms::{SOFT, TransformChain, TransformEquivalent, TransformOptions, path};
 

@@ -122,7 +122,8 @@ impl TableNamingRules<'_> {
         })
     }
 
-    /// Returns the name for a connector whose `ExtractTopic` reads a field. `key` is the setting of the format.
+    /// Returns the name for a connector whose `ExtractTopic` reads a field. `key` is the setting of the
+    /// format.
     fn for_field(
         &self,
         field: &str,

@@ -14,8 +14,8 @@ use crate::commands::{CommandContext, operator_name, sink_error};
 use crate::exit::CliError;
 use crate::registry::AnyStore;
 
-/// Records the keys after a reset to `earliest`, if that covers the whole topic. A later change is then noticed
-/// as usual.
+/// Records the keys after a reset to `earliest`, if that covers the whole topic. A later change is then
+/// noticed as usual.
 pub(super) async fn accept(
     context: &CommandContext,
     sink: &SinkSection,

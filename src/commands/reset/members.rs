@@ -9,8 +9,8 @@ use oncesink::store::TopicIdentity;
 use crate::commands::{CommandContext, operator_name, sink_error};
 use crate::exit::CliError;
 
-/// Records the members. Call this before a `reset` changes the target that the topic's offsets belong to. `stored`
-/// has the tables and patterns that they list.
+/// Records the members. Call this before a `reset` changes the target that the topic's offsets belong to.
+/// `stored` has the tables and patterns that they list.
 pub(super) async fn keep(
     context: &CommandContext,
     sink: &SinkSection,
@@ -50,8 +50,8 @@ pub(super) async fn keep(
     tables.join(&Vec::from_iter(joining)).await.map_err(failed)
 }
 
-/// Returns the name that a table of the pattern `old` has in the pattern `new`, provided that the patterns differ
-/// only before their first placeholder or after their last.
+/// Returns the name that a table of the pattern `old` has in the pattern `new`, provided that the patterns
+/// differ only before their first placeholder or after their last.
 fn renamed(table: &str, old: &str, new: &str) -> Option<String> {
     let ([old_prefix, placeholders, old_suffix], [prefix, new_placeholders, suffix]) =
         (parts(old)?, parts(new)?);

@@ -48,7 +48,8 @@ pub(super) struct ResetPlan<'c> {
     overrides: Vec<Overrides>,
     /// With `--to stored`, the lines that describe the new names.
     renames: Vec<String>,
-    /// For each of `resets` whose new target has a pattern, the tables and patterns that its stored offsets list.
+    /// For each of `resets` whose new target has a pattern, the tables and patterns that its stored offsets
+    /// list.
     listed_tables: Vec<Vec<String>>,
 }
 

@@ -161,8 +161,8 @@ impl TopicSample {
         }
     }
 
-    /// Reads the oldest dead letter of each missing table from Kafka. A problem with the table of dead letters is
-    /// reported by a separate check.
+    /// Reads the oldest dead letter of each missing table from Kafka. A problem with the table of dead
+    /// letters is reported by a separate check.
     pub(crate) async fn read_letters_without_table(
         &mut self,
         context: &CommandContext,
@@ -249,8 +249,8 @@ impl TopicSample {
         all.filter(|record| seen.insert((record.partition(), record.offset()))).collect()
     }
 
-    /// Returns the waiting records of the window, or the newest ones if none is waiting. The dead letters that lack
-    /// a table follow them.
+    /// Returns the waiting records of the window, or the newest ones if none is waiting. The dead letters
+    /// that lack a table follow them.
     pub(crate) fn pending(&self) -> Vec<Record<'_>> {
         let mut records = if self.has_waiting() {
             Vec::from_iter(self.window().into_iter().filter(|record| self.is_waiting(record)))

@@ -193,7 +193,8 @@ async fn the_system_zone_gives_local_defaults_on_a_dedicated_mysql_server() {
     assert_eq!(hours_ahead(&pipeline, "t", "sent").await, 0);
     assert_eq!(hours_ahead(&pipeline, "kafka_offsets", "updated_at").await, 0);
 
-    // No policy drops a record for its instant, and the offset of a zone without daylight saving time writes it.
+    // No policy drops a record for its instant, and the offset of a zone without daylight saving time writes
+    // it.
     pipeline.sink_lines += "on_bad_record = 'skip'";
     pipeline.schema.execute("DELETE FROM t").await;
     produce(&pipeline, [json!({ "id": 2, "at": INSTANT })]).await;

@@ -64,8 +64,8 @@ pub(super) async fn require_known(
     }
 }
 
-/// Returns the end of the advice for a zone that the server does not know. An offset would be wrong for a part
-/// of the year if the zone has daylight saving time.
+/// Returns the end of the advice for a zone that the server does not know. An offset would be wrong for a
+/// part of the year if the zone has daylight saving time.
 fn way_without_tables(zone: &SessionZone) -> String {
     match zone.lasting_offset() {
         _ if zone.is_offset() => String::new(),

@@ -29,8 +29,8 @@ const UUID: &str = "'^[{]{0,1}[0-9a-f]{8}(-{0,1}[0-9a-f]{4}){4}[0-9a-f]{8}[}]{0,
 /// The maximum number of keys in a query that has a comparison for each.
 const LISTED_KEYS_MAX: usize = 64;
 
-/// Returns the condition that a column has other bytes than the text `new`. The padding of a CHAR and the case
-/// of a UUID do not count.
+/// Returns the condition that a column has other bytes than the text `new`. The padding of a CHAR and the
+/// case of a UUID do not count.
 fn differs(table: &Table, column: usize, new: &str) -> String {
     let is_padded = matches!(table.kind(column), Some(ColumnType::Text(text)) if text.fixed);
     let [stored, new] = [&name(table, column), new].map(|text| {
@@ -44,8 +44,8 @@ fn differs(table: &Table, column: usize, new: &str) -> String {
     format!("(CAST({stored} AS BINARY) <> CAST({new} AS BINARY) AND NOT ({is_same_uuid}))")
 }
 
-/// Returns the condition that one of the compared key columns differs. `new` receives the position of a column
-/// in the key and its index in the table, and returns its text.
+/// Returns the condition that one of the compared key columns differs. `new` receives the position of a
+/// column in the key and its index in the table, and returns its text.
 fn key_differs(table_changes: &TableChanges, new: impl Fn(usize, usize) -> String) -> String {
     let key = table_changes.key.iter().copied().enumerate();
     let compared = key.filter(|(_, column)| table_changes.changes.spelled_columns().contains(column));

@@ -6,7 +6,8 @@ use oncesink_sql::plan::TableName;
 use crate::store::Tx;
 
 /// Returns a row for each name in `$1` and `$2`: its schema, whether it is taken, and whether by a partition.
-/// A name without a schema is resolved by the search path, and a new table would be in the first schema of that.
+/// A name without a schema is resolved by the search path, and a new table would be in the first schema of
+/// that.
 const FIND: &str = "
     SELECT COALESCE(found.schema, wanted.schema, current_schema()::text), found.schema IS NOT NULL,
            found.relispartition IS TRUE

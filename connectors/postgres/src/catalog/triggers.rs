@@ -225,14 +225,14 @@ impl Table {
         self.behaviour.triggers.iter().any(|trigger| trigger.is_for_each_row && trigger.on_delete)
     }
 
-    /// Returns whether a trigger may insert a proposed row into another table instead, as one does that routes
-    /// rows to the heirs.
+    /// Returns whether a trigger may insert a proposed row into another table instead, as one does that
+    /// routes rows to the heirs.
     pub(crate) fn triggers_redirect_rows(&self) -> bool {
         self.redirecting_code().next().is_some()
     }
 
-    /// Returns whether such a trigger may also change the proposed row, or replace the stored one. An UPDATE of
-    /// the heir would bypass that.
+    /// Returns whether such a trigger may also change the proposed row, or replace the stored one. An UPDATE
+    /// of the heir would bypass that.
     pub(crate) fn triggers_must_see_every_upsert(&self) -> bool {
         const REPLACING: [&str; 4] = ["conflict", "update", "delete", "merge"];
 
@@ -244,7 +244,7 @@ impl Table {
             };
 
             words.any(|word| {
-                REPLACING.iter().any(|verb| word.trim_start_matches('\'').eq_ignore_ascii_case(verb))
+                REPLACING.iter().any(|keyword| word.trim_start_matches('\'').eq_ignore_ascii_case(keyword))
             }) || code.windows(2).any(is_assignment)
         })
     }

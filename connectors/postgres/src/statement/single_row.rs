@@ -182,7 +182,8 @@ impl RowStatements<'_> {
             if_missing += &format!("; {}", if_else("FOUND", "NULL", &examination));
         }
 
-        // If the lookup has waited for a transaction that moves the row to an heir, only a second one sees it.
+        // If the lookup has waited for a transaction that moves the row to an heir, only a second one sees
+        // it.
         if self.step.table_changes.mode.folds() {
             let lock = self.step.table_changes.table.row_lock();
             if_missing =

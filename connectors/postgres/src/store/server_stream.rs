@@ -1,7 +1,7 @@
 //! Opens a stream to a server for a login that we relay, although the driver could have connected by itself.
 //!
-//! Invariant: the stream is encrypted and verified exactly as a session with the same options is. Without a CA
-//! file, it therefore uses the driver's own TLS client.
+//! Invariant: the stream is encrypted and verified exactly as a session with the same options is. Without a
+//! CA file, it therefore uses the driver's own TLS client.
 
 use std::io;
 use std::path::PathBuf;

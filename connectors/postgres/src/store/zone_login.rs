@@ -1,8 +1,8 @@
 //! Logs in without asking for a time zone, and returns the zone that the server then announces.
 //!
-//! The driver puts `TimeZone=UTC` into every startup packet, after which no query shows the server's own value.
-//! This login therefore goes through a relay that drops the parameter. It runs no query, so it does not wait
-//! for a free session of a pooler.
+//! The driver puts `TimeZone=UTC` into every startup packet, after which no query shows the server's own
+//! value. This login therefore goes through a relay that drops the parameter. It runs no query, so it does
+//! not wait for a free session of a pooler.
 
 use std::convert::Infallible;
 use std::io;

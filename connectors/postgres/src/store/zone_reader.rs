@@ -1,6 +1,7 @@
 //! Shares the [login that shows the server's time zone](super::zone_login) among the stores of a process.
 //!
-//! There is one such login for each server, database and role, until the server loads its configuration again.
+//! There is one such login for each server, database and role, until the server loads its configuration
+//! again.
 //!
 //! Invariant: the login has a place in the budget of connections. Its caller holds a connection for rows, so
 //! it takes one from the reserve.
@@ -21,8 +22,8 @@ use super::{Postgres, PostgresConfig, url, zone_login};
 /// The name under which the login appears in the server's log.
 const APPLICATION_NAME: &str = "oncesink (time zone)";
 
-/// The pauses between the attempts, if a failure may pass. A connection that has just been closed, for example,
-/// still counts against a limit for a moment.
+/// The pauses between the attempts, if a failure may pass. A connection that has just been closed, for
+/// example, still counts against a limit for a moment.
 const PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_millis(500)];
 
 /// After a failure, the other sinks and writers do not try again for this long.

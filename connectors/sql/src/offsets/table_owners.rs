@@ -173,7 +173,8 @@ async fn read<S: SqlStore>(
     Ok(owners)
 }
 
-/// Returns the offsets of `group`, and those of other groups in the same topics. A pattern comes with its members.
+/// Returns the offsets of `group`, and those of other groups in the same topics. A pattern comes with its
+/// members.
 async fn offsets_of_shared_topics<S: SqlStore>(
     group: &str,
     transaction: &mut S::Transaction,

@@ -29,7 +29,8 @@ pub struct TopicHazards {
 }
 
 impl TopicHazards {
-    /// Returns why a running sink must not write a topic that has these hazards, whatever its other topics are.
+    /// Returns why a running sink must not write a topic that has these hazards, whatever its other topics
+    /// are.
     pub fn refusal(&self) -> Option<String> {
         if self.hazards.is_empty() {
             return None;

@@ -1,8 +1,8 @@
 //! The tables that records name, and how they join a sink.
 //!
 //! A *table pattern* is a table name with a field of the record in it, such as `ev_${value.type}`. The stored
-//! offsets belong to the pattern. A table becomes a *member* when a record first names it, which a `table_used`
-//! event records.
+//! offsets belong to the pattern. A table becomes a *member* when a record first names it, which a
+//! `table_used` event records.
 //!
 //! Invariants:
 //! - A table is recorded as a member before its first row is written.

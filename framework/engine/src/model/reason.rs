@@ -71,7 +71,8 @@ pub enum Reason {
     ChangedHeader,
     /// The record names a table that does not exist. Its partition waits, unless it becomes a dead letter.
     MissingTable,
-    /// The record names a table that was dropped or cannot be written. Its partition waits under every policy.
+    /// The record names a table that was dropped or cannot be written. Its partition waits under every
+    /// policy.
     UnusableTable,
     /// A handler rejected the record with a code of its own.
     Custom(RejectionCode),
@@ -129,7 +130,8 @@ impl Reason {
         matches!(self, Self::UnreadableHeaders | Self::ChangedHeader | Self::UnusableTable)
     }
 
-    /// Returns whether a partition that cannot pass a record with this reason retries it, instead of stopping.
+    /// Returns whether a partition that cannot pass a record with this reason retries it, instead of
+    /// stopping.
     #[doc(hidden)]
     pub const fn waits(self) -> bool {
         matches!(self, Self::MissingTable | Self::UnusableTable)

@@ -125,7 +125,8 @@ impl<T: Table> TopicMappings<T> {
         self.topic(topic).ok()?.mappings().next()
     }
 
-    /// Returns all mappings of a topic, or `None` if the topic is unknown. A pattern has those of its open tables.
+    /// Returns all mappings of a topic, or `None` if the topic is unknown. A pattern has those of its open
+    /// tables.
     pub(crate) fn all_of(&self, topic: &str) -> Option<Vec<&Mapping<T>>> {
         let is_unopened =
             |mapping: &Mapping<T>| mapping.section.table_pattern.is_some() && mapping.absent.is_some();

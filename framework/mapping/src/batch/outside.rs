@@ -19,9 +19,9 @@ impl<T: Table> TopicMappings<T> {
     /// Compiles all table mappings of these topics. `tables` has a table for each of
     /// [`TableSinkConfig::table_names`], and must implement [`Table::class`].
     ///
-    /// The options that need a bundled connector are refused. They are a field in `table`, `sql`, `create`, `convert_like`,
-    /// `replica`, `session_time_zone`, `truncate = "apply"`, a text column in `newer`, and the values `add`
-    /// and `merge:...` of `unknown_fields`.
+    /// The options that need a bundled connector are refused. They are a field in `table`, `sql`, `create`,
+    /// `convert_like`, `replica`, `session_time_zone`, `truncate = "apply"`, a text column in `newer`, and
+    /// the values `add` and `merge:...` of `unknown_fields`.
     ///
     /// # Errors
     /// Returns a configuration error that names the mapping, the option and the fix.

@@ -71,7 +71,8 @@ impl<T: Table> TopicMappings<T> {
         Some(TableMappingSection { named_table: Some(name), ..stand_in.section.clone() })
     }
 
-    /// Returns these mappings with the tables that some records of a topic name. `compile` gets their options.
+    /// Returns these mappings with the tables that some records of a topic name. `compile` gets their
+    /// options.
     pub(crate) fn with_tables_of(
         self,
         topic: &str,
@@ -93,8 +94,8 @@ impl<T: Table> TopicMappings<T> {
         Ok(self.with_named_tables(added))
     }
 
-    /// Returns these mappings with further tables for their patterns, each given with its topic. Of the earlier
-    /// tables, only the open ones remain.
+    /// Returns these mappings with further tables for their patterns, each given with its topic. Of the
+    /// earlier tables, only the open ones remain.
     pub(crate) fn with_named_tables(&self, added: Vec<(String, TableRoute<T>)>) -> Self {
         let mut by_topic = BTreeMap::<String, Vec<TableRoute<T>>>::new();
         added.into_iter().for_each(|(topic, route)| by_topic.entry(topic).or_default().push(route));
@@ -109,7 +110,8 @@ impl<T: Table> TopicMappings<T> {
 }
 
 impl<T: Table> TopicRoutes<T> {
-    /// Returns the records that name each table which is not open. The table comes after the index of its pattern.
+    /// Returns the records that name each table which is not open. The table comes after the index of its
+    /// pattern.
     pub(crate) fn records_by_table<'r>(
         &self,
         records: &[Record<'r>],
@@ -137,7 +139,8 @@ impl<T: Table> TopicRoutes<T> {
         let earlier = self.patterns.iter().flat_map(|pattern| &self.sections[pattern.tables()]);
         let open = earlier.filter(|route| route.mapping().is_some_and(|mapping| mapping.absent.is_none()));
 
-        // A configured mapping follows the tables that have its index, and an added table replaces an open one.
+        // A configured mapping follows the tables that have its index, and an added table replaces an open
+        // one.
         let mut sorted = BTreeMap::new();
         for route in open.cloned().chain(added) {
             let TableRoute::Write(mapping) = &route else { continue };

@@ -84,7 +84,8 @@ fn is_zero_time(text: &str) -> bool {
     written_date(text.trim_start()).is_some_and(|(year, ..)| year <= 1)
 }
 
-/// Returns whether JSON is one of Go's `sql.Null` types without a value, or Protobuf's `Timestamp` in the year 1.
+/// Returns whether JSON is one of Go's `sql.Null` types without a value, or Protobuf's `Timestamp` in the
+/// year 1.
 fn is_wrapped_placeholder(raw: &str) -> bool {
     let members = if raw.starts_with('{') { json::members(raw).unwrap_or_default() } else { Vec::new() };
 

@@ -70,7 +70,8 @@ impl TablePattern {
         })
     }
 
-    /// Replaces the content of `name` with the name that a record gives. The inner error says why it gives none.
+    /// Replaces the content of `name` with the name that a record gives. The inner error says why it gives
+    /// none.
     #[inline]
     pub(crate) fn name(
         &self,
@@ -88,8 +89,8 @@ impl TablePattern {
         fill(&self.template.table, input, false, &mut name.table)
     }
 
-    /// Returns whether a name belongs to another mapping of the sink. That mapping has either this very name, or
-    /// a pattern that fits it with more fixed text.
+    /// Returns whether a name belongs to another mapping of the sink. That mapping has either this very name,
+    /// or a pattern that fits it with more fixed text.
     pub(crate) fn is_name_of_other_mapping(&self, name: &TableName) -> bool {
         let own = self.fixed_length(&self.template, name);
         self.others.iter().any(|other| self.fixed_length(other, name) > own)

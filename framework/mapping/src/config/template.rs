@@ -1,5 +1,5 @@
-//! Expands a template such as `table = "sales.${topic[1]}"` into the table name for a topic. The placeholders for
-//! fields of a record remain, and make the name a [pattern](super::table_pattern).
+//! Expands a template such as `table = "sales.${topic[1]}"` into the table name for a topic. The placeholders
+//! for fields of a record remain, and make the name a [pattern](super::table_pattern).
 //!
 //! Invariant: only a dot in the template separates the schema from the table. A dot that comes from the topic
 //! is part of the name, unless its placeholder has the filter `qualified`.
@@ -183,8 +183,8 @@ impl<'t> PlaceholderValues<'t> {
         }
     }
 
-    /// Appends a placeholder such as `topic|lower|underscores`, with its filters applied in order. Returns whether
-    /// its dots separate the parts of the name.
+    /// Appends a placeholder such as `topic|lower|underscores`, with its filters applied in order. Returns
+    /// whether its dots separate the parts of the name.
     fn append_placeholder(&self, parts: &mut Vec<Vec<NamePiece>>, text: &str) -> Result<bool, String> {
         let mut words = text.split('|').map(str::trim);
         let word = words.next().unwrap_or_default();

@@ -118,7 +118,8 @@ impl<T: Table> TopicRoutes<T> {
     /// Returns a warning if the records have rows for mappings that need a schema, but none of those rows has
     /// one.
     pub(crate) fn without_schema(&self, records: &[Record<'_>]) -> Option<Diagnostic> {
-        // A pattern can have tables that were created by hand, and its missing ones are reported by their records.
+        // A pattern can have tables that were created by hand, and its missing ones are reported by their
+        // records.
         let needs = |mapping: &Mapping<T>| match mapping.section.table_pattern {
             Some(_) => mapping.absent.is_none() && mapping.section.adds_columns,
             None => mapping.absent.is_some() || mapping.section.adds_columns,

@@ -256,8 +256,8 @@ fn has_new_schema<T: Table>(step: &RowStep<'_, '_, T>, seen: &mut Vec<SeenSchema
 }
 
 impl<T: Table> TopicRoutes<T> {
-    /// Returns the table or the columns that a step lacks. It returns nothing for columns that need a decision, so
-    /// that their record stays bad.
+    /// Returns the table or the columns that a step lacks. It returns nothing for columns that need a
+    /// decision, so that their record stays bad.
     fn required_layout(
         &self,
         step: &RowStep<'_, '_, T>,

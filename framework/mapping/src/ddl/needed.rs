@@ -46,8 +46,8 @@ pub struct ExistingPrimaryKey {
 
 /// The tables of a sink, together with the statements that the records seen so far need.
 pub trait DdlPlan: Any + Send + Sync {
-    /// Returns the tables that these records name, and that [`read_named_tables`] must look up before the plan
-    /// covers the records.
+    /// Returns the tables that these records name, and that [`read_named_tables`] must look up before the
+    /// plan covers the records.
     ///
     /// [`read_named_tables`]: crate::offline::read_named_tables
     fn named_tables(&self, topic: &str, records: &[Record<'_>]) -> Vec<NamedTable>;
@@ -326,8 +326,8 @@ impl<T: Table> PlannedTables<T> {
         self.factory.compile_with(&self.config, topic, records, &|name, _| Ok(self.tables.get(name).cloned()))
     }
 
-    /// Adds and widens the columns that the records need in the table of one mapping, which is given by its index
-    /// and, for a pattern, by that table.
+    /// Adds and widens the columns that the records need in the table of one mapping, which is given by its
+    /// index and, for a pattern, by that table.
     fn make_room(
         &mut self,
         topic: &str,

@@ -31,8 +31,8 @@ pub(super) struct SampledLayout {
 }
 
 impl<T: Table> TopicRoutes<T> {
-    /// Returns each mapping that has a table of its own, with the records that may concern it. None of the tables
-    /// must be open.
+    /// Returns each mapping that has a table of its own, with the records that may concern it. None of the
+    /// tables must be open.
     pub(super) fn mappings_with_records<'s, 'r>(
         &self,
         records: &'s [Record<'r>],

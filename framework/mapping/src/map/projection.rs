@@ -121,8 +121,8 @@ impl Projection {
         self.left_of(raw, false)
     }
 
-    /// Like [`Self::unmapped`]. If the result `is_merged` into a stored document, an array is always left, because
-    /// it must replace the stored one.
+    /// Like [`Self::unmapped`]. If the result `is_merged` into a stored document, an array is always left,
+    /// because it must replace the stored one.
     pub(crate) fn left_of<'b>(
         &self,
         raw: &'b str,

@@ -103,8 +103,8 @@ fn is_zoneless(class: Class) -> bool {
     matches!(class, Class::WallTime | Class::Date | Class::TimeOfDay)
 }
 
-/// Returns whether the database's zone can cause a stop or a warning for a table. If not, a connector need not
-/// find it out.
+/// Returns whether the database's zone can cause a stop or a warning for a table. If not, a connector need
+/// not find it out.
 pub fn table_may_use_zone(
     table: &impl Table,
     section: &TableMappingSection,

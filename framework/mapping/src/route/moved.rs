@@ -214,9 +214,9 @@ pub(super) fn filtered_copies<T: Table>(sections: &[TableRoute<T>]) -> Vec<usize
 }
 
 impl<T: Table> TopicRoutes<T> {
-    /// Applies the filters of the copies among the `candidates`. Corrects `matched`, because they read some fields
-    /// from the key, and adds to `misses`. If the event `is_written` already, whatever would only stop it is left
-    /// out.
+    /// Applies the filters of the copies among the `candidates`. Corrects `matched`, because they read some
+    /// fields from the key, and adds to `misses`. If the event `is_written` already, whatever would only stop
+    /// it is left out.
     pub(super) fn apply_filters<'b>(
         &self,
         candidates: &[usize],

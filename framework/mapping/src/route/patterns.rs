@@ -1,9 +1,9 @@
 //! Routes a record to the table that it names.
 //!
 //! Each open table of a [pattern](TablePattern) is an ordinary mapping, and so is each table that was found
-//! missing or unusable. The *stand-in* is the pattern's own mapping. It has no table, and takes the records whose
-//! tables have not been looked up. The *candidates* of a record are the configured mappings, with the named table
-//! in the place of each stand-in.
+//! missing or unusable. The *stand-in* is the pattern's own mapping. It has no table, and takes the records
+//! whose tables have not been looked up. The *candidates* of a record are the configured mappings, with the
+//! named table in the place of each stand-in.
 //!
 //! Invariant: a record reaches at most one table of each pattern, even if it deletes.
 
@@ -97,8 +97,8 @@ impl<T: Table> TopicRoutes<T> {
         }
     }
 
-    /// Takes a record away from a stand-in if a mapping with a fixed name writes it to the table that it names.
-    /// Fails if a field of the name cannot be read.
+    /// Takes a record away from a stand-in if a mapping with a fixed name writes it to the table that it
+    /// names. Fails if a field of the name cannot be read.
     #[inline]
     pub(super) fn apply_overrides(
         &self,
@@ -221,8 +221,8 @@ impl<'i, T: Table> RoutedValue<'i, '_, T> {
         })
     }
 
-    /// Fails unless each table that this value names is open or known to be missing. The steps would not notice
-    /// that, because they leave out whatever cannot change an empty table.
+    /// Fails unless each table that this value names is open or known to be missing. The steps would not
+    /// notice that, because they leave out whatever cannot change an empty table.
     #[inline]
     pub(crate) fn require_tables(&self) -> RecordResult {
         if self.topic.patterns.is_empty() {

@@ -19,8 +19,8 @@ use crate::table::column::Table;
 /// the form `sink: table, table`.
 pub type StoredOffsetRow = (String, i32, i64, Option<String>);
 
-/// An event about a table of a pattern: the topic, the highest stored offset of its consumer group there, the name
-/// of that group, the kind of the event and the table.
+/// An event about a table of a pattern: the topic, the highest stored offset of its consumer group there, the
+/// name of that group, the kind of the event and the table.
 pub type MemberEvent = (String, i64, String, String, String);
 
 /// Returns the query for [`Database::member_events`]. `text` converts a column to text.
@@ -132,7 +132,8 @@ pub trait Database: Send + Sync + 'static {
     /// Returns the offset rows of all consumer groups in this database.
     async fn feeds(tx: &mut Self::Tx) -> Result<Vec<StoredOffsetRow>, SinkError>;
 
-    /// Returns the events `table_used` and `table_dropped` of the topics that have a table pattern, oldest first.
+    /// Returns the events `table_used` and `table_dropped` of the topics that have a table pattern, oldest
+    /// first.
     #[doc(hidden)]
     async fn member_events(_tx: &mut Self::Tx) -> Result<Vec<MemberEvent>, SinkError> {
         Ok(Vec::new())

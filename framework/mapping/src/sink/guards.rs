@@ -16,8 +16,8 @@ use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::table::column::Table;
 
-/// Returns the offset rows of all consumer groups. Each member of a table pattern gets a further row, which has
-/// partition 0 and the highest offset of its topic.
+/// Returns the offset rows of all consumer groups. Each member of a table pattern gets a further row, which
+/// has partition 0 and the highest offset of its topic.
 pub(super) async fn read_offset_rows<D: Database>(tx: &mut D::Tx) -> Result<Vec<StoredOffsetRow>, SinkError> {
     let mut rows = D::feeds(tx).await?;
     if !rows.iter().any(|(.., sink)| sink.as_deref().is_some_and(has_pattern)) {
@@ -91,7 +91,8 @@ impl<D: Database, C> TableSink<D, C> {
         if !(mapping.doubles() || mapping.may_double()) || mapping.absent.is_some() {
             Ok(false)
         } else if mapping.is_statement() || mapping.mode == Mode::Update {
-            // These expect existing rows, so the question is whether any group has already written the topic here.
+            // These expect existing rows, so the question is whether any group has already written the topic
+            // here.
             Self::was_written_from(tx, topic, mapping).await
         } else if mapping.may_double() {
             // This mode expects rows from other sources, so only rows from this topic matter.
@@ -101,8 +102,8 @@ impl<D: Database, C> TableSink<D, C> {
         }
     }
 
-    /// Returns whether a pattern of the topic may have written tables that cannot be examined. If it has no members,
-    /// their record may have been lost together with the offsets.
+    /// Returns whether a pattern of the topic may have written tables that cannot be examined. If it has no
+    /// members, their record may have been lost together with the offsets.
     fn has_unknown_tables(&self, topic: &str) -> bool {
         self.mappings.has_table_pattern(topic)
             && (self.mappings.named_mappings(topic).next().is_none() || self.has_unsuitable_table(topic))

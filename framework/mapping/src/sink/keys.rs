@@ -75,8 +75,8 @@ impl<D: Database, C> TableSink<D, C> {
 }
 
 impl<T: Table> Mapping<T> {
-    /// Compares an inferred key with the recorded one. `others` are the mappings of the topic, and `is_fresh` says
-    /// that the table has just been read.
+    /// Compares an inferred key with the recorded one. `others` are the mappings of the topic, and `is_fresh`
+    /// says that the table has just been read.
     pub(super) fn check_key(
         &self,
         topic: &str,

@@ -1,4 +1,5 @@
-//! Opens the tables of a sink's [patterns](crate::route::patterns), and applies the guards of a start to them.
+//! Opens the tables of a sink's [patterns](crate::route::patterns), and applies the guards of a start to
+//! them.
 //!
 //! Invariant: only the requested tables are read, and a problem of one table affects no other.
 
@@ -100,7 +101,8 @@ impl<D: Database, C> TableSink<D, C> {
         wanted
     }
 
-    /// Returns the names by which the patterns of a topic reach a table. `table` has the form that messages use.
+    /// Returns the names by which the patterns of a topic reach a table. `table` has the form that messages
+    /// use.
     pub(super) fn names_for(&self, topic: &str, table: &str) -> impl Iterator<Item = NamedTable> {
         self.mappings.stand_ins(topic).filter_map(move |stand_in| {
             let pattern = stand_in.section.table_pattern.as_ref()?;
@@ -122,8 +124,8 @@ impl<D: Database, C> TableSink<D, C> {
         found.forbidden.or(forbidden_table(&found.name, D::DIALECT)).or(taken)
     }
 
-    /// Returns the hazards of a topic's open tables. All members of a pattern for copies count as copies, even if
-    /// they are not open.
+    /// Returns the hazards of a topic's open tables. All members of a pattern for copies count as copies,
+    /// even if they are not open.
     fn known_hazards(&self, topic: &str, request: &TableRequest) -> TopicHazards {
         let mut hazards = self.mappings.hazards(topic);
         for stand_in in self.mappings.stand_ins(topic).filter(|stand_in| stand_in.section.is_copy()) {

@@ -95,8 +95,8 @@ impl<D: Database, C> TableSink<D, C> {
         &self.mappings
     }
 
-    /// Returns the names or the patterns of the tables that a topic is written to. For a topic that the sink was not opened
-    /// for, it returns the topic's name.
+    /// Returns the names or the patterns of the tables that a topic is written to. For a topic that the sink
+    /// was not opened for, it returns the topic's name.
     pub fn table(&self, topic: &str) -> String {
         let Ok(routes) = self.mappings.topic(topic) else { return topic.to_owned() };
 

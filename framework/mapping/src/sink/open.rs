@@ -82,7 +82,8 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
 }
 
 impl<D: Database, C> TableSink<D, C> {
-    /// Reads the table of a mapping or prepares its statement, and compiles the mapping. Messages call it `name`.
+    /// Reads the table of a mapping or prepares its statement, and compiles the mapping. Messages call it
+    /// `name`.
     pub(super) async fn open_mapping(
         &mut self,
         tx: &mut D::Tx,

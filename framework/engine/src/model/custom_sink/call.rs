@@ -223,8 +223,8 @@ impl CallSupervisor {
     }
 }
 
-/// Replaces the result if the call has lost its transaction, or may have hidden a conflict. The transaction of
-/// a cancelled call is not asked.
+/// Replaces the result if the call has lost its transaction, or may have hidden a conflict. The transaction
+/// of a cancelled call is not asked.
 async fn judge_transaction<T>(
     result: Result<T, SinkError>,
     took: Duration,

@@ -111,8 +111,8 @@ pub trait SinkFacts: Send + Sync {
         Vec::new()
     }
 
-    /// Returns the tables that [`open_named`](crate::Sink::open_named) has opened for this instance, each with
-    /// its topic.
+    /// Returns the tables that [`open_named`](crate::Sink::open_named) has opened for this instance, each
+    /// with its topic.
     fn opened_tables(&self) -> Vec<(String, TargetTable)> {
         Vec::new()
     }
