@@ -80,6 +80,25 @@ async fn a_routing_trigger_that_replaces_rows_sees_every_upsert() {
 }
 
 #[tokio::test]
+async fn a_routing_trigger_that_only_mentions_updates_or_conflicts_replaces_no_row() {
+    const INSERT: &str = "INSERT INTO archive VALUES (NEW.*)";
+
+    for route in [
+        format!("{INSERT} ON CONFLICT DO NOTHING;"),
+        format!("IF NEW.v > 9 THEN GRANT SELECT, UPDATE, DELETE ON archive TO PUBLIC; END IF; {INSERT};"),
+        format!("IF NEW.v > 9 THEN RAISE 'out of range, so update this function'; END IF; {INSERT};"),
+    ] {
+        let trigger = row_trigger("BEFORE INSERT", &format!("{route} RETURN NULL;"));
+        let setup = format!("{PARENT} {ARCHIVE} GRANT ALL ON archive TO @role; {trigger}");
+        let mut fixture = Fixture::on_postgres(&setup, UPSERT).await;
+
+        assert!(fixture.write([(1, ONE)]).await.is_empty());
+        assert!(fixture.write([(1, TWO)]).await.is_empty(), "{route}");
+        assert_eq!(fixture.query(ROWS).await, "archive:1=2", "{route}");
+    }
+}
+
+#[tokio::test]
 async fn a_trigger_may_create_the_first_heir() {
     let route = "CREATE TABLE IF NOT EXISTS archive (PRIMARY KEY (ext)) INHERITS (t);
                  INSERT INTO archive VALUES (NEW.*); RETURN NULL;";

@@ -234,18 +234,21 @@ impl Table {
     /// Returns whether such a trigger may also change the proposed row, or replace the stored one. An UPDATE
     /// of the heir would bypass that.
     pub(crate) fn triggers_must_see_every_upsert(&self) -> bool {
-        const REPLACING: [&str; 4] = ["conflict", "update", "delete", "merge"];
-
         self.redirecting_code().any(|code| {
             // The strings are included, because they can be dynamic SQL.
-            let mut words = code.iter().flat_map(|word| word.split_whitespace());
+            let text = code.join(" ").to_lowercase();
+            let words = text.split(|next: char| !next.is_alphanumeric() && next != '_');
+            let words = Vec::from_iter(words.filter(|word| !word.is_empty()));
+            let has = |phrase: &[&str]| words.windows(phrase.len()).any(|found| found == phrase);
+
+            // One keyword alone may be part of a GRANT, a foreign key or a message.
+            let replaces_rows =
+                (has(&["update"]) && has(&["set"])) || has(&["delete", "from"]) || has(&["merge", "into"]);
             let is_assignment = |words: &[String]| {
                 [";", "begin", "then", "else", "loop", "into"].contains(&&*words[0]) && words[1] == "new"
             };
 
-            words.any(|word| {
-                REPLACING.iter().any(|keyword| word.trim_start_matches('\'').eq_ignore_ascii_case(keyword))
-            }) || code.windows(2).any(is_assignment)
+            replaces_rows || code.windows(2).any(is_assignment)
         })
     }
 
