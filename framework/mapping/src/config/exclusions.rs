@@ -105,6 +105,9 @@ impl Exclusions {
 
             exclusions.add(entry, Root::Row, std::slice::from_ref(entry), false);
             exclusions.add(entry, Root::Value, std::slice::from_ref(entry), false);
+            if rows.is_empty() {
+                exclusions.add_old_value(entry, std::slice::from_ref(entry), false);
+            }
 
             let (root, path, has_root) = match FieldPath::try_from(entry.clone()) {
                 Ok(FieldPath::Row(path)) if !path.is_empty() => (Root::Row, path, true),
@@ -116,9 +119,8 @@ impl Exclusions {
             };
 
             exclusions.add(entry, root, &path, has_root);
-            if path.len() > 1 && path[0] == NEW_ROWS && rows.is_empty() {
-                let in_old = [&[OLD_ROWS.to_owned()], &path[1..]].concat();
-                exclusions.add(entry, Root::Row, &in_old, has_root);
+            if rows.is_empty() {
+                exclusions.add_old_value(entry, &path, has_root);
             }
             if root == Root::Row {
                 continue;
@@ -138,6 +140,19 @@ impl Exclusions {
         let old_rows = (rows == [NEW_ROWS]).then(|| vec![OLD_ROWS.to_owned()]);
         exclusions.row_paths = other_rows.chain(old_rows).chain([exclusions.comparable(&rows)]).collect();
         Self { entries, ..exclusions }
+    }
+
+    /// If a path or a flattened name leads into the rows of Maxwell or Canal, excludes its earlier value.
+    fn add_old_value(&mut self, entry: &str, path: &[String], has_root: bool) {
+        let in_row = match (path, &self.separator) {
+            ([first, rest @ ..], _) if first == NEW_ROWS && !rest.is_empty() => rest.to_vec(),
+            ([name], Some(separator)) => match name.strip_prefix(&format!("{NEW_ROWS}{separator}")) {
+                Some(rest) => vec![rest.to_owned()],
+                None => return,
+            },
+            _ => return,
+        };
+        self.add(entry, Root::Row, &[vec![OLD_ROWS.to_owned()], in_row].concat(), has_root);
     }
 
     fn add(&mut self, entry: &str, root: Root, path: &[String], has_root: bool) {

@@ -105,6 +105,7 @@ fn excluded_field_is_cut_out_of_the_old_values() -> Case {
         ("collected", mapping("rows = 'value.data', unknown_fields = 'column:doc'", "ssn")),
         ("history", mapping("columns.doc = 'value'", "value.data.ssn")),
         ("rooted", mapping("columns.doc = 'value'", "row.data.ssn")),
+        ("flattened", mapping("flatten = '_', columns.doc = 'value'", "data_ssn")),
     ];
     let event = |data: &str, old: &str| {
         v(&format!(r#"{{"database":"a","table":"b","type":"update","ts":1,"data":{data},"old":{old}}}"#))
