@@ -7,8 +7,8 @@ use super::condition::FoundField;
 use crate::convert::csv_boolean;
 use crate::decode::json;
 use crate::decode::schema::Encoding;
+use crate::value::Decimal;
 use crate::value::wall_time::days_since_epoch;
-use crate::value::{self, ColumnReadOptions, Decimal};
 
 /// A year, a month and a day.
 type CalendarDate = (i32, i8, i8);
@@ -64,6 +64,7 @@ impl FoundField<'_> {
             (is(&|text| is_new_year(text, 1970)), "the date 1970-01-01"),
             (is(&|text| is_new_year(text, 1900)), "the date 1900-01-01"),
             (is(&|text| is_new_year(text, 1753)), "the date 1753-01-01"),
+            (is(&is_compact_marker), "a date that stands for no time"),
             (is_wrapped_placeholder(raw), "an object that stands for no value"),
             (is(&|text| text == GO_ZERO_NANOSECONDS), "Go's zero time in nanoseconds"),
             (is(&is_last_year), "in the year 9999 or later"),
@@ -97,15 +98,18 @@ fn is_wrapped_placeholder(raw: &str) -> bool {
         })
 }
 
-/// Returns whether a time is on the first day of a year, or is the instant at which that day begins in UTC.
+/// Returns whether a time is on the first day of a year, or on the day before. The year's first midnight is
+/// on that day in any zone that lies west of its own.
 fn is_new_year(text: &str, year: i32) -> bool {
-    let instant = || value::instant(&json::string(text), 6, &ColumnReadOptions::default());
-    match written_date(text) {
-        Some(date) if date == (year - 1, 12, 31) => {
-            instant() == Ok(days_since_epoch(year, 1, 1) * value::DAY)
-        }
-        date => date == Some((year, 1, 1)),
-    }
+    written_date(text).is_some_and(|date| date == (year, 1, 1) || date == (year - 1, 12, 31))
+}
+
+/// Returns whether a text is a marker date without separators, as in `99991231` or `00010101000000`.
+fn is_compact_marker(text: &str) -> bool {
+    let Some((date, time)) = text.split_at_checked(8) else { return false };
+
+    ["00010101", "17530101", "19000101", "19700101", "99991231"].contains(&date)
+        && (time.is_empty() || time.starts_with(['T', ' ']) || matches!(time, "000000" | "235959"))
 }
 
 /// Returns whether a number is a time on a date in any unit and any time zone. It can be in .NET's

@@ -160,6 +160,10 @@ fn marker_dates_and_minus_one_need_a_decision() -> Case {
         r#""1753-01-01T00:00:00""#,
         r#""1900-01-01""#,
         r#""1899-12-31T19:00:00-05:00""#,
+        r#""1899-12-31T23:00:00Z""#,
+        r#""00010101""#,
+        r#""99991231235959""#,
+        "99991231",
         r#""9999-12-31 23:59:59""#,
         r#""+10000-01-01T00:59:59+01:00""#,
         r#""infinity""#,
@@ -180,7 +184,7 @@ fn marker_dates_and_minus_one_need_a_decision() -> Case {
         &[("t", GONE)],
         &records,
     )
-    .bad::<16>(std::array::from_fn(|offset| ("t", 0, offset as i64, "ambiguous", None)))
+    .bad::<20>(std::array::from_fn(|offset| ("t", 0, offset as i64, "ambiguous", None)))
     .advice(["value.gone is -1", "the date 1753-01-01", "the epoch number of 9999-12-31"])
     .rows("SELECT count(*) FROM t", ["2"])
 }
