@@ -112,8 +112,6 @@ impl ZoneReader {
     }
 
     async fn log_in_patiently(&self) -> Result<String, Failure> {
-        let _place = self.pool.lease(Purpose::Control, self.pool_login.clone(), self.time_max).await?;
-
         for pause in PAUSES {
             match self.log_in().await {
                 Err(failure) if failure.class != Class::Fatal => sleep(pause).await,
@@ -124,6 +122,10 @@ impl ZoneReader {
     }
 
     async fn log_in(&self) -> Result<String, Failure> {
+        // The place may come with an idle connection, which would count against the server's limits too.
+        let mut place = self.pool.lease(Purpose::Control, self.pool_login.clone(), self.time_max).await?;
+        drop(place.take());
+
         let options = self.options(self.is_pooled)?.application_name(APPLICATION_NAME);
         let options = url::with_token(&self.config, &options).await?;
 
