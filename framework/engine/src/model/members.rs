@@ -43,7 +43,7 @@ pub struct Membership {
     pub keys: RecordedKeys,
     /// The topics whose first offsets came from another consumer or from a `reset`.
     pub taken_over: BTreeSet<String>,
-    /// The topics that a `reset` has moved before their first offsets.
+    /// The topics whose first offsets a `reset` has chosen, or that it has moved before those.
     pub reread: BTreeSet<String>,
 }
 

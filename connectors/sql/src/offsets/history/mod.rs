@@ -84,7 +84,7 @@ pub(crate) struct PartitionHistory {
     pub(crate) was_reset: bool,
     /// Whether the first offset came from another consumer or from a `reset`, and not from the start policy.
     pub(crate) was_taken_over: bool,
-    /// Whether `reset` has moved the partition before its first offset.
+    /// Whether `reset` has chosen the first offset of the partition, or has moved it before that.
     pub(crate) was_reset_before_start: bool,
     /// Whether `stored` is the offset that another consumer has committed to Kafka after writing its rows.
     #[cfg(feature = "verify")]

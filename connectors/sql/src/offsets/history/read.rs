@@ -135,7 +135,7 @@ impl HistoryBuilder {
                 if kind == EventKind::Reset {
                     let first = self.jumps.iter().find(|(moved, _)| *moved == place);
                     history.was_reset = true;
-                    history.was_reset_before_start |= first.is_some_and(|(_, first)| to < first.to);
+                    history.was_reset_before_start |= first.is_none_or(|(_, first)| to < first.to);
                 }
                 if from.is_none() && kind != EventKind::Started {
                     // A first offset belongs to a new partition, unless partition 0 has just got one too.

@@ -12,6 +12,8 @@ on_all!(
     filled_tables_join_after_a_takeover_until_their_records_are_read_again,
     #[slow_on(mysql)]
     members_follow_a_new_prefix,
+    #[slow_on(postgres, mysql)]
+    first_reset_admits_no_filled_table,
     #[slow_on(sqlite)]
     other_sinks_see_the_members,
     #[slow_on(postgres, mysql)]
@@ -78,6 +80,16 @@ async fn filled_tables_join_after_a_takeover_until_their_records_are_read_again<
     pipeline.schema.execute("DELETE FROM ev_a").await;
     pipeline.cli("reset @ --to earliest --reason r").await.assert_success();
     assert_waits(&pipeline, 1, "holds rows that this sink has not written").await;
+}
+
+async fn first_reset_admits_no_filled_table<H: TestDatabase>() {
+    let pipeline = with_tables::<H>(1, BY_TYPE, &["ev_a"]).await;
+    pipeline.schema.execute("INSERT INTO ev_a (id) VALUES (1)").await;
+    send(&pipeline, [event(0, "a", 1)]).await;
+
+    // The reset knows no members, so it cannot see the row.
+    pipeline.cli("reset @ --to earliest --reason r").await.assert_success();
+    assert_waits(&pipeline, 0, "holds rows that this sink has not written").await;
 }
 
 async fn members_follow_a_new_prefix<H: TestDatabase>() {
