@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use oncesink_engine::internal::manual::FILLED_TABLES;
-use oncesink_engine::internal::members::{NamedTable, TableRequest};
+use oncesink_engine::internal::members::{AcceptedRows, NamedTable, TableRequest};
 use oncesink_engine::internal::tables::{CopiedTable, TopicHazards};
 use oncesink_engine::{Class, Diagnostic, Failure, SinkError};
 
@@ -169,7 +169,15 @@ impl<D: Database, C> TableSink<D, C> {
         mapping: &Mapping<D::Table>,
     ) -> Result<(), SinkError> {
         let table = mapping.table.display();
-        if request.membership.has(topic, &table) || request.may_have_rows(topic) {
+        if request.membership.has(topic, &table) || request.accepted_rows == AcceptedRows::Any {
+            return Ok(());
+        }
+
+        // Without a takeover, another group that has written the topic here may continue to do so.
+        if request.may_have_rows(topic)
+            && (request.membership.taken_over.contains(topic)
+                || !Self::was_written_from(tx, topic, mapping).await?)
+        {
             return Ok(());
         }
 

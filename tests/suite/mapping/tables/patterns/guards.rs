@@ -20,6 +20,8 @@ on_all!(
     reset_deletes_the_rows_of_members_only,
     #[slow_on(postgres, mysql)]
     changed_key_holds_only_its_table,
+    #[slow_on(postgres, mysql)]
+    table_of_another_group_does_not_join,
 );
 
 async fn filled_table_joins_only_where_a_first_start_would_accept_it<H: TestDatabase>() {
@@ -165,4 +167,16 @@ async fn changed_key_holds_only_its_table<H: TestDatabase>() {
     send(&pipeline, [event(0, "a", 2), event(0, "b", 2)]).await;
     assert_waits(&pipeline, 3, "has changed from (id) to (n)").await;
     assert_eq!(ids(&pipeline, "ev_a").await, "1 2");
+}
+
+async fn table_of_another_group_does_not_join<H: TestDatabase>() {
+    let pipeline = with_tables::<H>(1, &format!("start = 'latest'\n{BY_TYPE}"), &["ev_a"]).await;
+    let other = pipeline.config().replace("group = \"", "group = \"other-");
+    let run_other = || pipeline.command(&["run", "--until-end"]).file("oncesink.toml", &other);
+    pipeline.run_until_end().await;
+    crate::harness::command_output(run_other().run(TIMEOUT).await).assert_success();
+
+    send(&pipeline, [event(0, "a", 1)]).await;
+    crate::harness::command_output(run_other().run(TIMEOUT).await).assert_success();
+    assert_waits(&pipeline, 0, "holds rows that this sink has not written").await;
 }
