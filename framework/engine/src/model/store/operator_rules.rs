@@ -327,7 +327,10 @@ pub fn skipped_record(
     row: &LockedRow,
     state_reason: Option<&str>,
 ) -> Result<OffsetMove, CommandError> {
-    if !waits_at_record(row, state_reason) {
+    // A process that exits leaves the reason in the row.
+    let has_waited = row.stored_state() == Some(StoredState::Ended)
+        && state_reason.is_some_and(|reason| reason.starts_with(&waiting_at(row.offset)));
+    if !has_waited && !waits_at_record(row, state_reason) {
         return skipped(place, expect, row);
     }
     expected(place, expect, row.offset)?;

@@ -151,4 +151,8 @@ async fn a_batch_job_does_not_wait_for_a_missing_table() {
     let output = pipeline.cli("run --until-end").await;
     assert!(output.code != 0 && output.err.contains("ev_b does not exist"), "{}", output.err);
     assert_eq!(ids(&pipeline, "ev_a").await, "1");
+
+    pipeline.cli("skip ledger @/0 --expect 1 --reason typo").await.assert_success();
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.stored_offset(0).await, 2);
 }
