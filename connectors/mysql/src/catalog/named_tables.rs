@@ -34,9 +34,25 @@ pub(crate) async fn find_tables(tx: &mut Tx, names: &[TableName]) -> Result<Vec<
             && ((folding == 1 && lower != name.display()) || (folding != 0 && folded.contains(&lower)));
 
         let internal = tx.names.has(&name.table).then_some(FoundTable::INTERNAL);
-        FoundTable { forbidden: internal.or(is_folded.then_some(FoundTable::FOLDED)), name, exists }
+        let too_long = (!exists && file_name_length(&name.table) > FILE_NAME_MAX)
+            .then_some("is too long for the name of its file");
+        let forbidden = internal.or(is_folded.then_some(FoundTable::FOLDED)).or(too_long);
+        FoundTable { forbidden, name, exists }
     });
     Ok(found.collect())
+}
+
+/// The bytes that a file system allows in a name, without the extension `.ibd`.
+const FILE_NAME_MAX: usize = 251;
+
+/// Estimates the length of a table's name in the server's encoding for files.
+fn file_name_length(table: &str) -> usize {
+    let length = |next: char| match next {
+        'a'..='z' | 'A'..='Z' | '0'..='9' | '_' => 1,
+        '\u{c0}'..='\u{58f}' | '\u{1e00}'..='\u{1fff}' => 3,
+        _ => 5,
+    };
+    table.chars().map(length).sum()
 }
 
 /// Returns at least the tables with these names. The server may ignore case here.

@@ -5,7 +5,17 @@ use oncesink_test_support::postgres::Schema;
 use super::*;
 use crate::harness::{Sqlite, on_all};
 
-on_all!(a_producer_cannot_choose_an_arbitrary_table);
+on_all!(a_producer_cannot_choose_an_arbitrary_table, a_name_that_fits_no_file_stalls_nothing);
+
+async fn a_name_that_fits_no_file_stalls_nothing<H: TestDatabase>() {
+    let lines = "on_bad_record = 'dead-letter'\ntable = { table = 'ev_${header.kind}', create = true }";
+    let pipeline = with_tables::<H>(1, lines, &[]).await;
+    let record = |(id, kind): (i32, &str)| typed(id, &[]).header("kind", Some(kind.as_bytes()));
+    send(&pipeline, [(1, "a"), (2, "中".repeat(58).as_str()), (3, "a")].map(record)).await;
+
+    pipeline.cli("run --until-end").await;
+    assert_eq!(ids(&pipeline, "ev_a").await, "1 3");
+}
 
 async fn a_producer_cannot_choose_an_arbitrary_table<H: TestDatabase>() {
     let lines = "on_bad_record = 'dead-letter'\nbad_records_max = 'none'
