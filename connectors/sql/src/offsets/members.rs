@@ -93,7 +93,9 @@ pub(super) async fn join<S: SqlStore>(store: &S, tables: &[JoiningTable]) -> Res
         if in_use.contains(&(topic, &table.name)) {
             continue;
         }
-        if let Some(count) = count {
+
+        // The count may include the rows of another topic that has joined the table meanwhile.
+        if let Some(count) = count.filter(|_| in_use.iter().all(|(_, name)| **name != table.name)) {
             write_event(store, &mut transaction, &PauseScope::Topic(topic.as_str().into()).stored(), &count)
                 .await?;
         }
