@@ -71,8 +71,11 @@ pub(crate) async fn check_unaltered(
 
     let oids: Vec<Oid> = plan.tables.keys().copied().map(Oid).collect();
     let now = catalog::fingerprints(tx, &oids).await?;
-    for table in plan.tables.values() {
-        let Some(present) = now.iter().find(|present| present.is(table)) else { return Err(altered(table)) };
+
+    // The server usually answers in the order of the OIDs, which saves a search among many tables.
+    for (nth, table) in plan.tables.values().enumerate() {
+        let mut candidates = now.get(nth).into_iter().chain(&now);
+        let Some(present) = candidates.find(|present| present.is(table)) else { return Err(altered(table)) };
         if plan.has_upserts && present.has_children && catalog::heirs::has_new_heir_key(tx, table).await? {
             return Err(altered(table));
         }
