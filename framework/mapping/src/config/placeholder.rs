@@ -52,6 +52,8 @@ impl FoundField<'_> {
             _ => text.eq_ignore_ascii_case("false"),
         };
         let is_last_year = |text: &str| written_date(text).is_some_and(|(year, ..)| year >= 9999);
+        let is_first_day_of =
+            |year| is(&|text| written_date(text).is_some_and(|date| is_new_year(date, year)));
 
         let kinds = [
             (is_empty || is(&str::is_empty), "blank"),
@@ -61,10 +63,14 @@ impl FoundField<'_> {
             ),
             (is(&is_false), "false"),
             (is(&|text| Decimal::parse(text) == Decimal::parse("-1")), "-1"),
-            (is(&|text| is_new_year(text, 1970)), "the date 1970-01-01"),
-            (is(&|text| is_new_year(text, 1900)), "the date 1900-01-01"),
-            (is(&|text| is_new_year(text, 1753)), "the date 1753-01-01"),
-            (is(&is_compact_marker), "a date that stands for no time"),
+            (is_first_day_of(1970), "the date 1970-01-01"),
+            (is_first_day_of(1900), "the date 1900-01-01"),
+            (is_first_day_of(1753), "the date 1753-01-01"),
+            (
+                is(&|text| is_compact_marker(text) || date_in_words(text).is_some_and(is_marker))
+                    || date_in_array(raw).is_some_and(is_marker),
+                "a date that stands for no time",
+            ),
             (is_wrapped_placeholder(raw), "an object that stands for no value"),
             (is(&|text| text == GO_ZERO_NANOSECONDS), "Go's zero time in nanoseconds"),
             (is(&is_last_year), "in the year 9999 or later"),
@@ -85,23 +91,34 @@ fn is_zero_time(text: &str) -> bool {
     written_date(text.trim_start()).is_some_and(|(year, ..)| year <= 1)
 }
 
-/// Returns whether JSON is one of Go's `sql.Null` types without a value, or Protobuf's `Timestamp` in the
-/// year 1.
+/// Returns whether JSON is one of Go's `sql.Null` types without a value, Protobuf's `Timestamp` in the year
+/// 1, or a marker date in MongoDB's Extended JSON.
 fn is_wrapped_placeholder(raw: &str) -> bool {
     let members = if raw.starts_with('{') { json::members(raw).unwrap_or_default() } else { Vec::new() };
 
     members.len() <= 2
-        && members.iter().any(|(name, raw)| match &**name {
-            "Valid" => *raw == "false",
-            "seconds" => is_epoch_number(raw.trim_matches('"'), (1, 1, 1)),
+        && members.iter().any(|(name, raw)| match (&**name, raw.trim_matches('"')) {
+            ("Valid", _) => *raw == "false",
+            ("seconds", text) => is_epoch_number(text, (1, 1, 1)),
+            ("$date" | "$numberLong", text) => {
+                text == "0"
+                    || written_date(text).is_some_and(is_marker)
+                    || MARKER_DATES.iter().any(|(date, _)| is_epoch_number(text, *date))
+                    || is_wrapped_placeholder(raw)
+            }
             _ => false,
         })
 }
 
-/// Returns whether a time is on the first day of a year, or on the day before. The year's first midnight is
-/// on that day in any zone that lies west of its own.
-fn is_new_year(text: &str, year: i32) -> bool {
-    written_date(text).is_some_and(|date| date == (year, 1, 1) || date == (year - 1, 12, 31))
+/// Returns whether producers use a date for no time.
+fn is_marker(date: CalendarDate) -> bool {
+    date.0 <= 1 || date.0 >= 9999 || [1753, 1900, 1970].into_iter().any(|year| is_new_year(date, year))
+}
+
+/// Returns whether a date is the first day of a year, or the day before. The year's first midnight is on that
+/// day in any zone that lies further west.
+fn is_new_year(date: CalendarDate, year: i32) -> bool {
+    date == (year, 1, 1) || date == (year - 1, 12, 31)
 }
 
 /// Returns whether a text is a marker date without separators, as in `99991231` or `00010101000000`.
@@ -149,4 +166,28 @@ fn written_date(text: &str) -> Option<CalendarDate> {
     };
     let (month, day): (i8, i8) = (month.parse().ok()?, day.parse().ok()?);
     (month.min(day) <= 12 && month.max(day) <= 31).then_some((sign * year.parse::<i32>().ok()?, month, day))
+}
+
+/// Returns a date in January or December whose month is an English name, as in `31-DEC-9999` or
+/// `Mon Jan 01 00:00:00 UTC 0001`.
+fn date_in_words(text: &str) -> Option<CalendarDate> {
+    const MONTHS: [(&str, i8); 4] = [("jan", 1), ("january", 1), ("dec", 12), ("december", 12)];
+
+    let words = || text.split(|next: char| !next.is_alphanumeric());
+    let (_, month) =
+        MONTHS.into_iter().find(|(name, _)| words().any(|word| word.eq_ignore_ascii_case(name)))?;
+
+    let year = words().filter(|word| word.len() == 4).find_map(|word| word.parse().ok())?;
+    let day = words().filter(|word| word.len() <= 2).find_map(|word| word.parse().ok())?;
+    Some((year, month, day))
+}
+
+/// Returns the date in an array such as `[9999,12,31,23,59]`, which Jackson writes.
+fn date_in_array(raw: &str) -> Option<CalendarDate> {
+    let mut numbers = raw.strip_prefix('[')?.strip_suffix(']')?.split(',').map(str::trim);
+    let (year, month, day) = (numbers.next()?, numbers.next()?, numbers.next()?);
+
+    // A list of small IDs is no date in the year 1.
+    let date = (year.parse().ok()?, month.parse().ok()?, day.parse().ok()?);
+    (date.0 > 1 || date == (1, 1, 1)).then_some(date)
 }

@@ -164,6 +164,13 @@ fn marker_dates_and_minus_one_need_a_decision() -> Case {
         r#""00010101""#,
         r#""99991231235959""#,
         "99991231",
+        r#""Jan  1 1900 12:00AM""#,
+        r#""31-DEC-9999""#,
+        r#""Mon Jan 01 00:00:00 UTC 0001""#,
+        "[1,1,1,0,0]",
+        "[9999, 12, 31]",
+        r#"{"$date":"0001-01-01T00:00:00Z"}"#,
+        r#"{"$date":{"$numberLong":"-62135596800000"}}"#,
         r#""9999-12-31 23:59:59""#,
         r#""+10000-01-01T00:59:59+01:00""#,
         r#""infinity""#,
@@ -184,7 +191,7 @@ fn marker_dates_and_minus_one_need_a_decision() -> Case {
         &[("t", GONE)],
         &records,
     )
-    .bad::<20>(std::array::from_fn(|offset| ("t", 0, offset as i64, "ambiguous", None)))
+    .bad::<27>(std::array::from_fn(|offset| ("t", 0, offset as i64, "ambiguous", None)))
     .advice(["value.gone is -1", "the date 1753-01-01", "the epoch number of 9999-12-31"])
     .rows("SELECT count(*) FROM t", ["2"])
 }

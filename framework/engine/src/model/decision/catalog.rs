@@ -570,8 +570,9 @@ decisions! {
         scope: Record,
         situation: "`exists = true` would delete a row or skip a record because of a value that may stand \
             for none: a blank, `[]`, 0, -1, `false`, the nil UUID, a proto3 default, `NULL`, `\\N`, or a time \
-            that is infinite, in the year 9999, or on the first day of 1753, 1900 or 1970. The epoch numbers \
-            of those days, of 9999-12-31 and of a zero time count too.",
+            that is infinite, in the year 9999, or on the first day of 1753, 1900 or 1970 or the day before. \
+            The epoch numbers of those days, of 9999-12-31 and of a zero time count too. So does such a time or \
+            a zero time without separators, with the name of its month, as an array, or as MongoDB's `$date`.",
         options: ["delete_when", "when"],
         answers: [
             "Test the value instead."
