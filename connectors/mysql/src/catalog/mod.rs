@@ -11,6 +11,7 @@ mod attributes;
 mod behaviour;
 pub(crate) mod declared;
 mod delete_action;
+mod listing;
 mod named_tables;
 mod nontransactional;
 mod objects;
@@ -33,13 +34,13 @@ use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
 pub(crate) use delete_action::{delete_action, grant_for_foreign_keys};
+pub(crate) use listing::{Listing, TableGroup};
 pub(crate) use named_tables::find_tables;
 pub(crate) use nontransactional::check_written_table;
 pub(crate) use objects::{disabled_actions, hidden_triggers, read_objects, wasted_ids};
 pub(crate) use procedures::committing_procedures;
 pub(crate) use read::{
-    RequiredOperations, creation_command, creation_in, definition_commands, definition_in, free_table_name,
-    read,
+    RequiredOperations, creation_in, definition_commands, definition_in, free_table_name, read,
 };
 pub(crate) use time_zone::with_time_zone;
 pub(crate) use triggers::{CatalogTrigger, runs_user_code};
@@ -69,6 +70,8 @@ pub fn folded_collations() -> impl Iterator<Item = &'static str> {
 pub struct Table {
     pub(crate) schema: String,
     pub(crate) name: String,
+    /// Whether the server takes another case of that name for the same table.
+    pub(crate) name_ignores_case: bool,
     /// The columns, in the table's order.
     pub(crate) columns: Vec<plan::Column>,
     /// For each column, its type if the sink can write it.

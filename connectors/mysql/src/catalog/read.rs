@@ -152,13 +152,14 @@ pub(crate) async fn read(
         server_zone: session.zone.clone(),
         is_mariadb: tx.server().is_mariadb,
         truncates_times: tx.server().is_mariadb,
+        name_ignores_case: session.folds,
         ..Table::default()
     };
     refuse_unfit(&table, &relation)?;
     table.definition =
         definition(tx, &table).await.map_err(|error| undefined(&table, &session.account, error))?;
     refuse_shadow(&table)?;
-    table.created = creation_in(&tx.run(&[creation_command(&table)]).await.all()?[0])?;
+    table.created = creation(tx, &table).await?;
     table.triggers = CatalogTrigger::read_all(tx, &table).await?;
 
     let rows = sqlx::query(COLUMNS).bind(&table.schema).bind(&table.name).fetch_all(tx.sql()).await?;
@@ -236,19 +237,15 @@ pub(crate) fn definition_in(replies: &[Reply]) -> Result<String, sqlx::Error> {
     Ok(without_counter(row.try_get_unchecked(1)?))
 }
 
-/// Returns the query for the time at which a table was created.
-pub(crate) fn creation_command<'v>(table: &Table) -> Command<'v> {
-    Command::query(format!(
-        "SELECT CAST(UNIX_TIMESTAMP(CREATE_TIME) AS SIGNED) FROM information_schema.TABLES \
-         WHERE TABLE_SCHEMA = _utf8mb4 X'{}' AND TABLE_NAME = _utf8mb4 X'{}'",
-        hex::encode(&table.schema),
-        hex::encode(&table.name)
-    ))
+/// Returns the time at which a table was created.
+async fn creation(tx: &mut Tx, table: &Table) -> Result<Option<i64>, sqlx::Error> {
+    let query = super::Listing::CREATIONS.query(&table.schema, [table.name.as_str()].into_iter());
+    creation_in(tx.run(&[Command::query(query)]).await.all()?[0].rows.first())
 }
 
-/// Returns the time from the reply to [`creation_command`].
-pub(crate) fn creation_in(reply: &Reply) -> Result<Option<i64>, sqlx::Error> {
-    reply.rows.first().map_or(Ok(None), |row| row.try_get_unchecked(0))
+/// Returns the time in a table's row of [`Listing::CREATIONS`](super::Listing::CREATIONS).
+pub(crate) fn creation_in(row: Option<&MySqlRow>) -> Result<Option<i64>, sqlx::Error> {
+    row.map_or(Ok(None), |row| row.try_get_unchecked(0))
 }
 
 fn without_counter(mut text: String) -> String {

@@ -7,9 +7,9 @@ use oncesink_sql::plan::TableMappingSection;
 use sqlx::mysql::MySqlRow;
 use sqlx::{AssertSqlSafe, Executor, Row};
 
-use super::Table;
 use super::objects::sees_triggers;
 use super::stored_code::create_statement;
+use super::{Listing, Table};
 use crate::store::Tx;
 
 const FORMS: TriggerForms<'static> = TriggerForms::new(&[
@@ -54,7 +54,8 @@ impl CatalogTrigger {
         schema: &str,
         table: &str,
     ) -> Result<Vec<Self>, sqlx::Error> {
-        let rows = tx.sql().fetch_all(AssertSqlSafe(Self::query(schema, table))).await?;
+        let query = Listing::TRIGGERS.query(schema, [table].into_iter());
+        let rows = tx.sql().fetch_all(AssertSqlSafe(query)).await?;
 
         let mut triggers = Vec::new();
         for mut trigger in Self::from_rows(&rows)? {
@@ -69,27 +70,18 @@ impl CatalogTrigger {
         Ok(triggers)
     }
 
-    pub(crate) fn query(schema: &str, table: &str) -> String {
-        format!(
-            "SELECT TRIGGER_NAME, ACTION_TIMING, EVENT_MANIPULATION, ACTION_STATEMENT FROM information_schema.TRIGGERS \
-             WHERE EVENT_OBJECT_SCHEMA = _utf8mb4 X'{}' AND EVENT_OBJECT_TABLE = _utf8mb4 X'{}'",
-            hex::encode(schema),
-            hex::encode(table)
-        )
-    }
-
-    /// Returns whether the result of [`Self::query`] still lists exactly the known triggers.
-    pub(crate) fn are_unchanged(known: &[Self], rows: &[MySqlRow]) -> Result<bool, sqlx::Error> {
-        let listed = Self::from_rows(rows)?;
-        Ok(known.iter().map(Self::listing).eq(listed.iter().map(Self::listing)))
+    /// Returns whether a table's rows of [`Listing::TRIGGERS`] still list exactly its known triggers.
+    pub(crate) fn are_unchanged(table: &Table, rows: &[&MySqlRow]) -> Result<bool, sqlx::Error> {
+        let listed = Self::from_rows(rows.iter().copied())?;
+        Ok(table.triggers.iter().flatten().map(Self::listing).eq(listed.iter().map(Self::listing)))
     }
 
     fn listing(&self) -> (&str, bool, &str, &str) {
         (&self.name, self.is_before, &self.events, &self.listed_body)
     }
 
-    /// Reads the result of [`Self::query`], which lacks `body`.
-    fn from_rows(rows: &[MySqlRow]) -> Result<Vec<Self>, sqlx::Error> {
+    /// Reads rows of [`Listing::TRIGGERS`], which lack `body`.
+    fn from_rows<'r>(rows: impl IntoIterator<Item = &'r MySqlRow>) -> Result<Vec<Self>, sqlx::Error> {
         let mut triggers = Vec::new();
         for row in rows {
             let body: Option<&[u8]> = row.try_get_unchecked(3)?;

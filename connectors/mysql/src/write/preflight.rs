@@ -15,7 +15,7 @@ use sqlx::{Column as _, Row as _};
 use super::by_key;
 use super::forecast::{Forecast, Lookup};
 use super::sql_builder::{SqlBuilder, name};
-use crate::catalog::{self, CatalogTrigger, Table};
+use crate::catalog::{self, CatalogTrigger, Listing, Table, TableGroup};
 use crate::changes::Step;
 use crate::store::Tx;
 use crate::store::script::Command;
@@ -50,15 +50,13 @@ pub(super) async fn check<'p>(
         let behaviour = &table.behaviour;
         !behaviour.may_have_unlisted_triggers && (triggers_matter || !behaviour.triggers.is_empty())
     });
-    let first_triggers = commands.len();
-    commands.extend(
-        watched.iter().map(|table| Command::query(CatalogTrigger::query(&table.schema, &table.name))),
-    );
+    let (watched, first_triggers) = (TableGroup::all(&watched), commands.len());
+    commands.extend(watched.iter().map(|group| Command::query(group.query(&Listing::TRIGGERS))));
 
     // Neither does it show that another table has taken the name.
-    let permanent = Vec::from_iter(tables.iter().filter(|table| !table.is_temporary()));
-    let first_creation = commands.len();
-    commands.extend(permanent.iter().map(|table| catalog::creation_command(table)));
+    let permanent = Vec::from_iter(tables.iter().copied().filter(|table| !table.is_temporary()));
+    let (permanent, first_creation) = (TableGroup::all(&permanent), commands.len());
+    commands.extend(permanent.iter().map(|group| Command::query(group.query(&Listing::CREATIONS))));
 
     let first_plan = commands.len();
     let mut explained = Vec::new();
@@ -78,13 +76,13 @@ pub(super) async fn check<'p>(
             return Err(altered(table));
         }
     }
-    for (table, reply) in watched.iter().zip(replies.succeeded.iter().skip(first_triggers)) {
-        if !CatalogTrigger::are_unchanged(table.triggers.as_deref().unwrap_or_default(), &reply.rows)? {
+    for (group, reply) in watched.iter().zip(replies.succeeded.iter().skip(first_triggers)) {
+        if let Some(table) = group.first_changed(&reply.rows, CatalogTrigger::are_unchanged)? {
             return Err(altered(table));
         }
     }
-    for (table, reply) in permanent.iter().zip(replies.succeeded.iter().skip(first_creation)) {
-        if catalog::creation_in(reply)? != table.created {
+    for (group, reply) in permanent.iter().zip(replies.succeeded.iter().skip(first_creation)) {
+        if let Some(table) = group.first_changed(&reply.rows, has_same_creation)? {
             return Err(altered(table));
         }
     }
@@ -107,6 +105,10 @@ pub(super) async fn check<'p>(
         }
     }
     Ok((indexed, lookup.into_forecast(steps, &replies[first_lookup..])?))
+}
+
+fn has_same_creation(table: &Table, rows: &[&MySqlRow]) -> Result<bool, sqlx::Error> {
+    Ok(catalog::creation_in(rows.first().copied())? == table.created)
 }
 
 fn altered(table: &Table) -> Failure {

@@ -62,6 +62,29 @@ async fn altered_table_is_detected_before_commit_on_mysql() {
     }
 }
 
+/// So many tables share their queries of the catalog. Two of them differ only in case.
+#[tokio::test]
+async fn changed_trigger_is_detected_among_many_tables_on_mysql() {
+    let names = Vec::from_iter((0..18).map(|nth| format!("t{nth}")).chain(["T0".to_owned()]));
+    let tables = String::from_iter(names.iter().map(|name| format!("CREATE TABLE {name} (id int);")));
+    let trigger =
+        |table| format!("CREATE TRIGGER on_{table} AFTER INSERT ON {table} FOR EACH ROW SET @x = 1");
+    let fixture = Fixture::new("many", &format!("{tables} {}", trigger("T0"))).await;
+
+    let mappings = Vec::from_iter(names.iter().map(|name| format!(r#"{{"table":"{name}"}}"#)));
+    let config = format!(r#"{{"table":[{}]}}"#, mappings.join(","));
+    for (change, table) in [(trigger("t7"), "t7"), ("DROP TRIGGER on_T0".to_owned(), "T0")] {
+        let sink = fixture.open(&config, &["t"]).await.unwrap();
+        fixture.write(&sink, &mut batch(&[r#"{"id":1}"#])).await.unwrap();
+
+        fixture.database.execute(&change).await;
+        let found = failure(fixture.write(&sink, &mut batch(&[r#"{"id":2}"#])).await.unwrap_err());
+        assert_eq!(found.class, Class::StaleCatalog, "{found}");
+        assert!(found.message.ends_with(&format!(".{table} was altered")), "{found}");
+    }
+    assert_eq!(fixture.database.count("t17").await, 2);
+}
+
 #[tokio::test]
 async fn temporary_table_of_the_same_name_is_detected_on_mysql() {
     let fixture = Fixture::new("shadow", "CREATE TABLE t (id bigint, v varchar(9))").await;
