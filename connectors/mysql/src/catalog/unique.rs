@@ -57,6 +57,16 @@ pub(crate) fn is_searchable(table: &Table, key: &[usize]) -> bool {
     of_key(table, key).is_some_and(|index| !table.unsearchable_indexes.contains(&index.name))
 }
 
+/// Returns a unique index that a query can use, and whose first columns are these, in any order.
+pub(crate) fn beginning_with<'t>(table: &'t Table, columns: &[usize]) -> Option<&'t UniqueIndex> {
+    table.unique.iter().find(|index| {
+        let first = || index.columns.iter().flatten().take(columns.len());
+        index.is_whole()
+            && !table.unsearchable_indexes.contains(&index.name)
+            && table.names(columns).all(|name| first().any(|column| column == name))
+    })
+}
+
 /// Returns the unique indexes that are hidden from the optimizer, and MariaDB's indexes on hashes of long
 /// values.
 pub(super) fn unsearchable(table: &Table) -> Vec<String> {

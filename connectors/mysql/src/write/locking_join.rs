@@ -1,19 +1,19 @@
-//! Builds the query that locks the rows of many keys through the index of the key.
+//! Builds the queries that join many keys with an index of their table, mostly to lock their rows.
 //!
-//! Invariant: the rows are locked in the order of the list, and no other row is locked. The keys are joined
-//! with the table for that. A condition such as `IN` would lock in the order of the index, or scan the table.
-//! Apart from integers, values appear only as hexadecimal digits.
+//! Invariant: the rows are locked in the order of the list, and no other row is locked. A condition such as
+//! `IN` would lock in the order of the index, or scan the table. Apart from integers, values appear only as
+//! hexadecimal digits.
 
 use oncesink_sql::internal::sink::StepRow;
 
 use super::sql_builder::{SqlBuilder, name};
-use crate::catalog::unique;
+use crate::catalog::{Table, UniqueIndex, unique};
 use crate::changes::TableChanges;
 use crate::types::ColumnType;
 use crate::{equal_keys, quote};
 
 /// The maximum number of keys in one join.
-const KEYS_MAX: usize = 1000;
+pub(super) const KEYS_MAX: usize = 1000;
 
 /// How the values of a key column pass through JSON.
 enum JsonForm<'t> {
@@ -57,14 +57,51 @@ pub(super) fn field(nth: usize) -> String {
     format!("oncesink_key_{nth}")
 }
 
-fn json_forms(table_changes: &TableChanges) -> Option<Vec<JsonForm<'_>>> {
-    let form = |(nth, column): (usize, &usize)| JsonForm::of(table_changes.table.kind(*column)?, &field(nth));
-    table_changes.key.iter().enumerate().map(form).collect()
+/// A column of the table, with the field of the joined keys that has its new value.
+struct JoinedColumn<'t> {
+    column: usize,
+    field: String,
+    form: JsonForm<'t>,
+}
+
+fn joined_columns<'t>(table: &'t Table, columns: &[usize]) -> Option<Vec<JoinedColumn<'t>>> {
+    let join = |(nth, &column): (usize, &usize)| {
+        let field = field(nth);
+        Some(JoinedColumn { column, form: JsonForm::of(table.kind(column)?, &field)?, field })
+    };
+    columns.iter().enumerate().map(join).collect()
 }
 
 /// Returns the maximum number of keys for [`SqlBuilder::lock_in_order`].
 pub(super) fn keys_max(table_changes: &TableChanges) -> usize {
-    if json_forms(table_changes).is_some() { KEYS_MAX } else { 1 }
+    if joined_columns(&table_changes.table, &table_changes.key).is_some() { KEYS_MAX } else { 1 }
+}
+
+/// A faster form of [`SqlBuilder::find_other_rows`], for a key with which an index begins.
+pub(super) struct OtherRowsJoin<'t> {
+    index: &'t UniqueIndex,
+    /// The columns of the key, followed by the spared ones.
+    columns: Vec<JoinedColumn<'t>>,
+}
+
+impl<'t> OtherRowsJoin<'t> {
+    pub(super) fn new(table_changes: &'t TableChanges) -> Option<Self> {
+        let TableChanges { table, key, .. } = table_changes;
+        let columns = joined_columns(table, &[&key[..], table_changes.spared_columns()].concat())?;
+        Some(Self { index: unique::beginning_with(table, key)?, columns })
+    }
+
+    pub(super) fn append<'p>(&self, sql: &mut SqlBuilder<'p>, rows: &[StepRow<'p>]) {
+        let (key, spared) = self.columns.split_at(sql.table_changes.key.len());
+
+        sql.push("SELECT oncesink_number - 1 FROM ");
+        sql.json_table(rows, &self.columns);
+        sql.join_table(self.index, key);
+
+        sql.push(" GROUP BY oncesink_number HAVING NOT MAX(");
+        sql.has_joined_values(spared);
+        sql.push(")");
+    }
 }
 
 impl<'p> SqlBuilder<'p> {
@@ -89,43 +126,50 @@ impl<'p> SqlBuilder<'p> {
         let table_changes = self.table_changes;
         let table = &*table_changes.table;
 
-        let forms = json_forms(table_changes).filter(|_| rows.len() > 1);
-        let Some((forms, index)) = forms.zip(unique::of_key(table, &table_changes.key)) else {
+        let columns = joined_columns(table, &table_changes.key).filter(|_| rows.len() > 1);
+        let Some((columns, index)) = columns.zip(unique::of_key(table, &table_changes.key)) else {
             write!(self, "SELECT {} FROM {}", selected(false), table.sql());
             self.filter(rows, None);
             return self.push(" FOR UPDATE");
         };
 
         write!(self, "SELECT {} FROM ", selected(true));
-        self.json_table(rows, &forms);
-
-        let index = quote::identifier(&index.name);
-        write!(self, " AS oncesink_keys STRAIGHT_JOIN {} AS t FORCE INDEX ({index}) ON ", table.sql());
-        self.list(" AND ", table_changes.key.iter().zip(&forms).enumerate(), |sql, (nth, (column, form))| {
-            let column = name(table, *column);
-            match form {
-                JsonForm::Hexadecimal(converted) => write!(sql, "t.{column} = {converted}"),
-                JsonForm::Integer(_) | JsonForm::Ordinal(_) => write!(sql, "t.{column} = {}", field(nth)),
-            }
-        });
+        self.json_table(rows, &columns);
+        self.join_table(index, &columns);
 
         // MySQL refuses to lock a JSON table, and MariaDB has no way to name a table.
         self.push(if is_mariadb { " FOR UPDATE" } else { " FOR UPDATE OF t" });
     }
 
-    /// Appends a table with a numbered row for each key.
-    fn json_table(&mut self, rows: &[StepRow<'p>], forms: &[JsonForm<'_>]) {
-        let key = &self.table_changes.key;
+    /// Joins the table as `t` with the preceding keys, through an index that begins with these columns.
+    fn join_table(&mut self, index: &UniqueIndex, columns: &[JoinedColumn<'_>]) {
+        let (table, index) = (self.table_changes.table.sql(), quote::identifier(&index.name));
+        write!(self, " AS oncesink_keys STRAIGHT_JOIN {table} AS t FORCE INDEX ({index}) ON ");
+        self.has_joined_values(columns);
+    }
 
+    fn has_joined_values(&mut self, columns: &[JoinedColumn<'_>]) {
+        self.list(" AND ", columns, |sql, JoinedColumn { column, field, form }| {
+            let value = match form {
+                JsonForm::Hexadecimal(converted) => converted,
+                JsonForm::Integer(_) | JsonForm::Ordinal(_) => field,
+            };
+            let column = name(&sql.table_changes.table, *column);
+            write!(sql, "t.{column} = {value}");
+        });
+    }
+
+    /// Appends a table with a numbered row for each key.
+    fn json_table(&mut self, rows: &[StepRow<'p>], columns: &[JoinedColumn<'_>]) {
         self.push("JSON_TABLE('[");
         self.list(",", rows, |sql, row| {
             sql.push("[");
-            sql.list(",", key.iter().zip(forms), |sql, (column, form)| sql.json_value(*row, *column, form));
+            sql.list(",", columns, |sql, joined| sql.json_value(*row, joined.column, &joined.form));
             sql.push("]");
         });
 
         self.push("]', '$[*]' COLUMNS (oncesink_number FOR ORDINALITY");
-        for (nth, (column, form)) in key.iter().zip(forms).enumerate() {
+        for (nth, JoinedColumn { column, field, form }) in columns.iter().enumerate() {
             let type_name = match form {
                 JsonForm::Integer(type_name) => (*type_name).to_owned(),
                 JsonForm::Ordinal(_) => "INT".to_owned(),
@@ -134,7 +178,7 @@ impl<'p> SqlBuilder<'p> {
                     format!("VARCHAR({}) CHARACTER SET ascii", 2 * lengths.max().unwrap_or_default())
                 }
             };
-            write!(self, ", {} {type_name} PATH '$[{nth}]'", field(nth));
+            write!(self, ", {field} {type_name} PATH '$[{nth}]'");
         }
         self.push("))");
     }

@@ -228,6 +228,8 @@ impl<'p> Script<'p> {
         let needed: Vec<StepRow<'p>> = rows.iter().copied().filter(|row| !row.sources.is_empty()).collect();
         let commands = if step.table_changes.spared_columns().is_empty() {
             self.build(step, &needed, self.keys_max(step.table_changes, Operation::Find), &SqlBuilder::find)?
+        } else if let Some(join) = locking_join::OtherRowsJoin::new(step.table_changes) {
+            self.build(step, &needed, locking_join::KEYS_MAX, &|sql, rows| join.append(sql, rows))?
         } else {
             // This query locks nothing, so a scan for many keys is better than one for each.
             let rows_max = by_key::keys_max(step.table_changes, Operation::Find);
