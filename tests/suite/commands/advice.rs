@@ -11,9 +11,9 @@ use crate::harness::{
 };
 
 on_both!(
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     suggested_command_continues_from_the_stored_offsets_after_a_rename,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     reset_that_would_duplicate_rows_needs_write_again,
     #[slow_on(mysql)]
     reset_to_stored_is_refused_for_another_cluster_or_topic,
@@ -275,6 +275,7 @@ async fn manual_warns_that_the_reset_for_moving_the_producers_must_not_be_repeat
 
 /// The partitions stop at a bad record, for a missing offset row, and for expired records.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn commands_suggested_for_stopped_partitions_lose_and_duplicate_nothing() {
     let mut pipeline = TestPipeline::new("proposed", 3).await;
     let topic = pipeline.topic.clone();

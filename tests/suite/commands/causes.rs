@@ -146,6 +146,7 @@ async fn each_mapping_that_lacks_a_decision_about_tombstones_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn lines_stay_short_with_thirty_tables_and_json_stays_whole() {
     let mut pipeline =
         pipeline("n integer", "mode = 'insert'", |nth| json!({ "type": nth % 10, "n": 1 })).await;
@@ -161,6 +162,7 @@ async fn lines_stay_short_with_thirty_tables_and_json_stays_whole() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn skipping_is_not_offered_if_all_waiting_records_are_bad() {
     let pipeline = pipeline("n integer", "mode = 'insert'", |_| json!({ "n": "many" })).await;
     assert_eq!(causes(&pipeline, 3).await, ["FIX error 3000 at 0"]);

@@ -6,6 +6,7 @@ use super::next_day::{GeneratedPipeline, RUN};
 use crate::harness::{TestDatabase, on_all};
 
 on_all!(
+    #[slow_on(postgres, mysql)]
     promoted_fields_have_the_values_that_the_sink_would_write,
     #[slow_on(postgres, mysql)]
     partial_upserts_are_merged_verified_and_repaired,

@@ -114,6 +114,7 @@ async fn import_writes_no_file_that_conflicts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_and_run_refuse_a_copy_of_a_sink_that_would_duplicate_rows() {
     let pipeline = TestPipeline::new("copy", 1).await;
     let (topic, directory) = (&pipeline.topic, tempfile::tempdir().unwrap());

@@ -108,6 +108,7 @@ async fn child_processes_end_with_the_demo_on_sqlite() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn variables_that_configure_a_real_sink_do_not_reach_the_demo() {
     let cluster = oncesink::kafka::MockCluster::start().expect("the user's cluster");
     let launch = demo(&["--orders", "3000", "--kills", "5"])

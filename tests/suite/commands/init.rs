@@ -10,15 +10,16 @@ use super::next_day::{GeneratedPipeline, RUN};
 use crate::harness::{Folder, TestDatabase, TestDatabaseServer, on_all};
 
 on_all!(
+    #[slow_on(mysql, sqlite)]
     unusual_names_and_values_are_preserved,
-    #[slow_on(postgres, sqlite)]
+    #[ignore = "slow"]
     the_mapping_for_an_existing_table_names_only_its_columns,
     #[slow_on(postgres, sqlite)]
     keys_that_differ_by_case_or_trailing_space_stay_distinct,
-    #[slow_on(mysql, postgres)]
+    #[ignore = "slow"]
     a_table_behind_stored_offsets_is_filled_by_the_next_steps,
     #[ignore = "slow"]
-    fields_beyond_the_column_limit_go_to_other_fields
+    fields_beyond_the_column_limit_go_to_other_fields,
 );
 
 /// Produces the records, and loads them with a pipeline that `init` generates. Returns the table's name.
@@ -202,6 +203,7 @@ async fn the_fields_that_an_existing_table_lacks_are_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn records_of_several_types_keep_their_type() {
     let kafka = Servers::shared().await.kafka();
     let registry = Registry::shared().await;

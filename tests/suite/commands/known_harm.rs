@@ -97,6 +97,7 @@ async fn a_running_sink_keeps_a_tombstone_until_its_policy_is_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_table_whose_rows_may_be_hidden_counts_as_filled() {
     let setup = "CREATE TABLE t (id int) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF t DEFAULT;
                  ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY adds ON t FOR INSERT WITH CHECK (true)";

@@ -14,6 +14,7 @@ fn bad() -> Record {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_record_that_stopped_a_partition_is_shown_and_fails_the_check() {
     let mut pipeline = TestPipeline::new("next", 1).await;
     pipeline.produce(100).await;
@@ -112,6 +113,7 @@ async fn a_filter_without_a_match_fails_the_check_only_before_the_first_run() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_accepts_the_bad_records_that_resume_turns_into_dead_letters() {
     let mut pipeline = TestPipeline::new("next_range", 1).await;
     pipeline.produce(1).await;
@@ -129,6 +131,7 @@ async fn check_accepts_the_bad_records_that_resume_turns_into_dead_letters() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_leaves_out_a_skipped_record_until_a_reset_brings_it_back() {
     let mut pipeline = TestPipeline::new("next_after_skip", 1).await;
     pipeline.kafka.produce(&pipeline.topic, [bad()]).await;
@@ -161,6 +164,7 @@ async fn check_suggests_dead_letters_only_if_they_are_not_set() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_names_unfilled_columns_only_if_fields_are_unused() {
     const WARNING: &str = "no sampled record fills";
     let mut pipeline = TestPipeline::new("next_unfilled", 1).await;

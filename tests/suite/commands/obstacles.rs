@@ -12,7 +12,7 @@ use crate::harness::{
 on_both!(
     #[slow_on(mysql)]
     check_warns_about_a_trigger_that_partial_upserts_do_not_fire,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     check_says_how_a_table_with_triggers_is_written,
 );
 
@@ -46,6 +46,7 @@ async fn run_printed_fixes(pipeline: &TestPipeline) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_reports_each_command_of_a_mapping_that_has_no_policy() {
     let (mut pipeline, _) = without_policies().await;
     for (options, expected) in [

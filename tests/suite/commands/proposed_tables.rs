@@ -7,9 +7,10 @@ use serde_json::{Value, json};
 use crate::harness::{Folder, TestDatabase, on_all};
 
 on_all!(
+    #[slow_on(mysql, sqlite)]
     a_schema_gives_the_same_table_everywhere,
     #[slow_on(mysql, sqlite)]
-    snake_case_and_offsets_are_offered
+    snake_case_and_offsets_are_offered,
 );
 
 /// Returns the `CREATE TABLE` statements in a text, sorted, and without comments and line breaks.

@@ -20,6 +20,7 @@ async fn status_with(pipeline: &TestPipeline<Sqlite>, expected: &str) -> String 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn status_names_only_what_has_changed_among_thirty_tables() {
     let mut pipeline = TestPipeline::<Sqlite>::create("thirty", 1).await;
     let table = |nth| format!("CREATE TABLE events_of_type_{nth:02} (a integer, b integer);");

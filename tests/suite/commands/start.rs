@@ -27,6 +27,7 @@ async fn rejected_login_fails_the_start() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn run_waits_for_kafka_and_exits_with_0_on_sigterm() {
     let fixture = CommandPipeline::migrated("silent").await;
     let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();

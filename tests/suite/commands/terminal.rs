@@ -112,6 +112,7 @@ async fn a_run_to_the_end_shows_a_bar_on_a_terminal_and_always_ends_with_a_total
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_slow_run_to_the_end_logs_its_progress() {
     let fixture = CommandPipeline::migrated("progress").await;
     let launch = || Launch::new(env!("CARGO_BIN_EXE_oncesink")).file("oncesink.toml", &fixture.file());

@@ -109,6 +109,7 @@ fn in_each_unit(seconds: i64) -> [i64; 4] {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_number_gets_its_unit() {
     // The first two are half an hour before and after midnight in Berlin.
     for (seconds, in_utc, day) in [

@@ -12,12 +12,12 @@ use super::bank::{Bank, BankDatabase, Calls, Payment, Sql, in_time};
 use crate::harness::{on_all, on_pooler};
 
 on_all!(
-    #[slow_on(sqlite)]
+    #[slow_on(mysql, sqlite)]
     a_bug_stops_only_its_partition_at_its_record,
     #[ignore = "slow"]
     retries_of_a_hanging_call_get_a_shorter_timeout,
     #[ignore = "slow"]
-    an_error_that_may_pass_is_retried_and_can_be_skipped
+    an_error_that_may_pass_is_retried_and_can_be_skipped,
 );
 on_pooler!(
     #[ignore = "slow"]

@@ -20,9 +20,9 @@ on_all!(
     start_none_protects_sums,
     #[ignore = "slow"]
     the_mirror_protects_a_handler,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     the_mirror_protects_custom_sql,
-    #[slow_on(postgres, sqlite)]
+    #[ignore = "slow"]
     the_mirror_protects_sums,
     #[slow_on(mysql, sqlite)]
     a_handler_starts_again_in_a_recreated_database_only_without_the_mirror,

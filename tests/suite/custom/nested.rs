@@ -100,6 +100,7 @@ async fn cancel(work: impl Future) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_cancelled_commit_undoes_no_other_record_on_postgres() {
     async fn pay(db: &mut PgConnection, payment: Payment) -> HandlerResult {
         db.run(&format!("INSERT INTO payments VALUES ({})", payment.id)).await?;

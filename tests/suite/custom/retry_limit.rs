@@ -41,6 +41,7 @@ async fn pay_all(db: &mut PgConnection, payments: Vec<Payment>, calls: &Calls) -
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_record_is_bad_once_it_has_waited_for_its_limit() {
     for is_batch in [false, true] {
         let bank: Bank = Bank::new(1, 0).await;

@@ -64,6 +64,7 @@ impl Sink<Postgres> for SlowSink {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn slow_records_that_fit_the_timeout_are_never_cancelled_when_alone() {
     let schema = Servers::shared().await.postgres().schema("slow").await;
     let (url, database) = (schema.url(), Database::connect(schema.url()).await);

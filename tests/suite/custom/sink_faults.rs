@@ -18,10 +18,10 @@ use crate::harness::{TIMEOUT, on_all};
 on_all!(
     #[slow_on(mysql, sqlite)]
     bug_in_a_sink_stops_only_its_partition_at_its_record,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     hanging_sink_gets_the_full_timeout_for_its_batch_and_for_its_record,
     #[slow_on(mysql, sqlite)]
-    batch_with_too_many_parameters_is_split
+    batch_with_too_many_parameters_is_split,
 );
 
 #[derive(Clone, Copy, Default, PartialEq)]

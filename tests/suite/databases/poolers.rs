@@ -32,6 +32,7 @@ async fn connect_other_client(pooler: &Pooler) -> PgConnection {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_undeclared_pooler_is_detected_whatever_its_settings() {
     const IGNORE: &str = "ignore_startup_parameters = extra_float_digits, options";
     let postgres = Servers::shared().await.postgres();

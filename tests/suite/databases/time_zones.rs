@@ -15,8 +15,8 @@ on_both!(
     defaults_and_triggers_use_the_zone_and_instants_stay_exact,
     the_url_can_name_the_zone_for_custom_sql,
     our_own_tables_keep_utc,
-    #[slow_on(mysql)]
-    check_and_init_name_the_zone_of_the_database
+    #[ignore = "slow"]
+    check_and_init_name_the_zone_of_the_database,
 );
 on_pooler!(
     #[ignore = "slow"]

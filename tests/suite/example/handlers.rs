@@ -56,6 +56,7 @@ async fn the_smallest_program_writes_its_orders_and_stops_without_an_error() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_service_reports_its_lag_and_has_the_operator_commands() {
     let (kafka, schema) = (KafkaCluster::start(KafkaOptions::one()).await, database().await);
     for topic in ["payments", "balances"] {

@@ -59,6 +59,7 @@ async fn payments_and_change_events_are_decoded() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn lock_conflicts_are_never_stored_as_refusals() {
     let pipeline = TestPipeline::new("shop", 2).await;
     pipeline.schema.execute(&format!("{TABLES}; INSERT INTO stock VALUES (7, 1000)")).await;

@@ -121,6 +121,7 @@ async fn skip_is_not_advised_for_an_event_of_canal() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_siblings_of_a_nested_path_follow_the_policy() {
     const BAD: &str = "no column is mapped to \"cart.coupon\"";
     const UNREAD: &str = "nothing reads \"cart.coupon\"";

@@ -4,7 +4,10 @@ use oncesink_test_support::kafka::Record;
 
 use crate::harness::{TestDatabase, TestPipeline, on_all};
 
-on_all!(a_blank_value_is_absent_unless_some_mapping_stores_it_as_text);
+on_all!(
+    #[slow_on(postgres, mysql)]
+    a_blank_value_is_absent_unless_some_mapping_stores_it_as_text,
+);
 
 const CSV: &str = "format = 'csv', fields = ['id', 'Name', 'Left_On']";
 const PEOPLE: &str = "table = 'people', names = 'ignore-case', key_from = 'value', \

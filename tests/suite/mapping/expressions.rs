@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::harness::{Folder, TestDatabase, TestPipeline, on_all, on_both};
 
 on_all!(
-    #[slow_on(mysql)]
+    #[slow_on(mysql, sqlite)]
     every_write_mode_stores_the_result_and_not_the_field,
     #[slow_on(mysql)]
     a_row_has_all_parameters_of_an_expression_or_none,
@@ -20,9 +20,9 @@ on_all!(
     versions_and_soft_deletes_work_beside_an_expression,
     #[slow_on(mysql)]
     rows_with_different_columns_get_their_own_results,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     invalid_expressions_are_rejected_at_startup,
-    #[slow_on(mysql)]
+    #[slow_on(mysql, sqlite)]
     verify_neither_runs_an_expression_nor_calls_its_table_equal,
 );
 

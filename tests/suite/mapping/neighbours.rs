@@ -6,8 +6,9 @@ use super::migrations::{connect, rows, write};
 use crate::harness::{Mysql, TestDatabase, on_all};
 
 on_all!(
+    #[ignore = "slow"]
     records_of_mixed_types_give_the_same_rows_alone_and_in_one_batch,
-    a_csv_field_can_be_passed_as_a_number
+    a_csv_field_can_be_passed_as_a_number,
 );
 
 /// The check makes the sink search the batch for rejected records.

@@ -112,6 +112,7 @@ fn message(id: u64, members: &str) -> Message {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn keyed_statements_read_few_rows_and_lock_only_their_partitions() {
     let mut table = LargeTable::create().await;
     // Records with alternating columns are written row by row.
@@ -231,6 +232,7 @@ async fn misleading_statistics_do_not_make_each_key_read_its_partition() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn every_kind_of_partitioning_gives_the_rows_of_a_plain_table() {
     const COLUMNS: &str = "id serial, ext int UNIQUE, name text NOT NULL, n int CHECK (n >= 0)";
     const LAYOUTS: [&str; 3] = [

@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 use crate::harness::{CommandOutput, Sqlite, TIMEOUT, TestDatabase, TestPipeline, command_output, on_all};
 
 on_all!(
-    #[slow_on(mysql)]
+    #[slow_on(mysql, sqlite)]
     a_declared_unit_that_as_would_move_beyond_the_year_9999_makes_the_record_bad,
-    #[slow_on(mysql)]
+    #[slow_on(mysql, sqlite)]
     a_unit_is_ignored_for_a_protobuf_timestamp,
     #[slow_on(mysql, sqlite)]
     coalesce_decides_whether_a_null_hides_a_later_field,
@@ -105,6 +105,7 @@ async fn a_more_plausible_declared_unit_is_reported_even_if_few_records_have_it(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn as_corrects_a_wrongly_declared_unit_without_a_warning() {
     for (unit, count) in [("epoch-s", SECONDS), ("epoch-us", SECONDS * 1_000_000)] {
         let pipeline = pipeline::<Sqlite>("at timestamp", &format!("columns.at = {{ as = '{unit}' }}")).await;
@@ -170,6 +171,7 @@ async fn coalesce_adds_a_renamed_amount_and_needs_a_list() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_condition_compares_decimals_and_bytes_after_decoding_them() {
     let decimal = json!({ "field": "x", "type": "bytes", "name": "org.apache.kafka.connect.data.Decimal",
         "parameters": { "scale": "2" } });

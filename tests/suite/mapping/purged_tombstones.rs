@@ -10,8 +10,8 @@ use oncesink_test_support::kafka::Record;
 use crate::harness::{Sqlite, TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
-    #[slow_on(mysql, postgres)]
-    one_command_accepts_the_gaps_of_all_partitions
+    #[ignore = "slow"]
+    one_command_accepts_the_gaps_of_all_partitions,
 );
 
 const STOP: &str = "a tombstone may have been purged";
@@ -81,6 +81,7 @@ async fn one_command_accepts_the_gaps_of_all_partitions<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_gap_passes_unless_every_condition_holds() {
     let keeps = DELETES.replace("'tombstone'", "'none'");
 

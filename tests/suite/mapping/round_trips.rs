@@ -143,7 +143,7 @@ tests! {
     changes_with_toast,
     #[slow_on(mysql, postgres_pooled)]
     changes_in_50_tables,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     changes_with_cascade,
     #[slow_on(postgres_pooled)]
     changes_with_unique_email,
@@ -153,7 +153,7 @@ tests! {
     changes_with_soft_deletes,
     #[slow_on(mysql, postgres_pooled)]
     optional_inserts,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     optional_inserts_with_defaults,
     #[slow_on(mysql, postgres_pooled)]
     optional_insert_ignore,
@@ -162,14 +162,14 @@ tests! {
     optional_upserts_with_defaults,
     #[slow_on(mysql, postgres_pooled)]
     optional_upserts_with_newer,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     optional_updates,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     optional_sums,
     partial_upserts,
     #[slow_on(postgres_pooled)]
     partial_upserts_with_check,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     partial_upserts_with_newer,
     #[ignore = "slow"]
     timestamp_trigger,
@@ -184,17 +184,17 @@ tests! {
     #[ignore = "slow"]
     natural_key_with_existing_rows,
     statement,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     upsert_or_statement,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     orders_with_lines,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     inserts_that_violate_a_check,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     inserts_that_repeat_keys,
     #[slow_on(postgres_pooled)]
     upserts_that_violate_a_check,
-    #[slow_on(postgres_pooled)]
+    #[slow_on(mysql, postgres_pooled)]
     upserts_that_repeat_an_email,
     #[slow_on(postgres_pooled)]
     updates_of_missing_rows,

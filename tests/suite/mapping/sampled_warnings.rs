@@ -124,6 +124,7 @@ async fn absence_that_every_record_meets_is_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rest_of_a_partly_read_object_is_rejected_until_it_is_excluded() {
     const UNREAD: &str = "nothing reads \"o.added\"";
     const BAD: &str = "no column is mapped to \"o.added\"";

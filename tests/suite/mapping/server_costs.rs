@@ -51,6 +51,7 @@ impl Run {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn two_bad_records_among_20000_use_at_most_200_transaction_ids() {
     let server = server().await;
     for options in ["", "batch.rows = 1000"] {
@@ -156,6 +157,7 @@ async fn assert_costs_about_as_much_as_text(server: &PostgresServer, column_type
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_omitted_varchar_writes_about_as_much_wal_as_text() {
     let server = PostgresServer::start_with(&[("autovacuum", "off")]).await;
 

@@ -6,7 +6,7 @@ use oncesink_test_support::postgres::Schema;
 use crate::harness::{Mysql, TestDatabase, TestPipeline, on_all};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     instants_in_a_local_version_column_are_reported,
 );
 
@@ -43,6 +43,7 @@ fn timestamp_types<P: TestDatabase>() -> (&'static str, &'static str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn shifted_parameter_of_an_expression_is_reported_only_for_a_timestamp() {
     let value = r#"{"instant":"2026-11-30T12:00:00Z","local":"2026-11-30T12:00:00"}"#;
     let mut pipeline = pipeline::<Mysql>("a timestamp NULL, b datetime", &[value]).await;

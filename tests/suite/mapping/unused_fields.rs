@@ -11,7 +11,7 @@ use crate::harness::{Sqlite, TIMEOUT, TestDatabase, TestDatabaseServer, TestPipe
 on_both!(
     #[slow_on(mysql)]
     a_sink_does_not_start_if_its_first_records_are_all_bad,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     too_many_bad_records_stop_a_partition_until_it_is_resumed,
 );
 

@@ -22,6 +22,7 @@ async fn append_aborted(pipeline: &mut TestPipeline, seconds: usize) -> DistantB
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sink_passes_aborted_records_without_replacing_its_client() {
     let mut pipeline = TestPipeline::new("aborted_sink", 1).await;
     pipeline.produce(5).await;

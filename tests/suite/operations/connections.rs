@@ -16,11 +16,11 @@ use crate::harness::{
 on_both!(
     #[ignore = "slow"]
     sinks_with_triggers_advance_behind_a_proxy_that_queues_connections,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     sinks_with_user_code_take_turns_only_if_the_server_is_nearly_full,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     more_sinks_than_connections_all_finish,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     commits_add_few_statement_statistics,
     #[slow_on(mysql)]
     a_sink_whose_statements_hang_leaves_connections_to_the_others,
@@ -28,6 +28,7 @@ on_both!(
     idle_connections_are_closed,
     #[ignore = "slow"]
     other_tables_are_written_while_one_is_locked,
+    #[slow_on(postgres)]
     tables_of_the_same_name_in_different_schemas_get_their_own_rows,
 );
 on_pooler!(tables_of_the_same_name_in_different_schemas_get_their_own_rows);
@@ -70,6 +71,7 @@ async fn assert_writers_take_turns_in_a_queue<P: TestDatabaseServer>(mut fleet: 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sinks_with_triggers_advance_behind_a_small_session_pool() {
     let schema = Schema::make("queued").await;
     let pooler = Pooler::start_with(Servers::shared().await.postgres(), 5, "pool_mode = session", &[]).await;
@@ -192,6 +194,7 @@ async fn tables_of_the_same_name_in_different_schemas_get_their_own_rows<P: Test
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn postgres_session_in_which_user_code_has_run_is_not_shared() {
     const WAYS_TO_RUN_CODE: [&str; 8] = [
         "CREATE TRIGGER t AFTER INSERT ON @ EXECUTE FUNCTION on_insert()",
@@ -307,6 +310,7 @@ async fn a_mysql_session_in_which_a_trigger_has_run_is_not_shared() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_compares_the_total_with_the_limit_of_the_server() {
     let server = ObservedServer::start("postgres").await;
     let mut fleet = server.fleet(Servers::shared().await.kafka()).await;

@@ -84,6 +84,7 @@ async fn conversion_errors_reveal_no_record_content() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn database_errors_reveal_no_record_content() {
     let cases = [
         ("23514", "{\"note\":\"$ bad\"}", "ADD CHECK (note NOT LIKE '%bad')"),

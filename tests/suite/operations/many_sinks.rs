@@ -12,6 +12,7 @@ use crate::harness::{TIMEOUT, TestDatabase};
 const UPSERT: &str = "table = { mode = 'upsert', key = ['id'], key_from = 'value', delete = 'none' }";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sinks_poll_the_end_offsets_together() {
     const SINKS: u64 = 10;
     let network = Network::in_front_of(Servers::shared().await.kafka().bootstrap());

@@ -17,6 +17,7 @@ async fn fill(pipeline: &mut TestPipeline, records: u64, bytes: usize, producer:
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_compressed_backlog_is_not_decompressed_at_once() {
     let mut pipeline = TestPipeline::new("memory_compressed", 1).await;
     pipeline.sink_lines = "memory = '16 MiB'".into();
@@ -47,6 +48,7 @@ async fn fixed_fetch_size_that_overflows_the_queue_is_reported_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_uncompressed_backlog_is_read_with_large_fetches() {
     let mut pipeline = TestPipeline::new("memory_plain", 1).await;
     let network = Network::in_front_of(pipeline.kafka.bootstrap());

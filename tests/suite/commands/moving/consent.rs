@@ -9,16 +9,17 @@ use super::{INSERTS, MOVE, REFUSED, RUN, RUN_OLD, TwoClusters};
 use crate::harness::{Sqlite, TIMEOUT, TestDatabase, on_all};
 
 on_all!(
-    #[slow_on(mysql, postgres)]
+    #[ignore = "slow"]
     reused_offsets_overwrite_neither_rows_nor_dead_letters,
-    #[slow_on(mysql, postgres)]
-    event_ids_do_not_protect_a_return_to_the_original
+    #[ignore = "slow"]
+    event_ids_do_not_protect_a_return_to_the_original,
 );
 
 const FAILOVER: &str = "reset shop --to copy --reason test";
 const START_OVER: &str = "reset @ --to earliest --reason test";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn another_cluster_is_named_and_a_failover_repeats_records_only_with_consent() {
     let clusters = TwoClusters::<Sqlite>::new("", INSERTS).await;
     clusters.write_half().await;

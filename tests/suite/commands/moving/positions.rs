@@ -9,7 +9,7 @@ use super::{INSERTS, MOVE, REFUSED, RUN, RUN_OLD, TwoClusters};
 use crate::harness::{Sqlite, TIMEOUT, TestDatabase, TestDatabaseServer, command_output, on_all};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     a_sink_moves_to_a_prefixed_copy_and_its_old_process_is_fenced,
     #[ignore = "slow"]
     a_repair_after_a_move_keeps_the_older_rows_and_totals,

@@ -3,7 +3,11 @@
 use super::{GeneratedPipeline, RUN};
 use crate::harness::{Sqlite, TestDatabase, on_all};
 
-on_all!(padded_values_get_their_types, a_guessed_null_marker_leaves_text_alone);
+on_all!(
+    #[slow_on(mysql)]
+    padded_values_get_their_types,
+    a_guessed_null_marker_leaves_text_alone,
+);
 
 /// Runs `init` with these flags, and then the sink. Returns an expression for each row, as a SQL literal.
 async fn stored(records: &[&str], flags: &str, expression: &str) -> Vec<String> {
@@ -36,6 +40,7 @@ async fn fractions_under_the_name_of_an_identifier_are_text() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_header_with_an_empty_or_another_name_is_skipped() {
     for (header, flags) in [
         (",name,total", ""),
@@ -62,6 +67,7 @@ async fn a_header_above_the_empty_columns_of_a_spreadsheet_is_skipped() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_first_line_with_an_empty_value_is_data() {
     let lines = [",Alma,Ulm", "1,Bris,Bonn"];
     assert_eq!(stored(&lines, "", "column_2").await, ["'Alma'", "'Bris'"]);

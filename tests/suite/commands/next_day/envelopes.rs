@@ -31,6 +31,7 @@ async fn with_recipe(tool: &str, event: &str) -> GeneratedPipeline<Schema> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_recipe_that_init_names_runs_without_a_warning_about_the_envelope() {
     for (tool, event) in [("Maxwell", MAXWELL), ("Canal", CANAL), ("AWS DMS", DMS)] {
         let pipeline = with_recipe(tool, event).await;

@@ -11,11 +11,13 @@ use crate::harness::{Sqlite, TestDatabase, on_all};
 on_all!(
     #[slow_on(postgres, sqlite)]
     a_field_that_was_null_stores_plain_text,
+    #[slow_on(mysql)]
     the_statement_for_epoch_numbers_converts_the_stored_rows,
     #[slow_on(mysql, sqlite)]
     a_null_marker_does_not_make_numbers_text,
     #[slow_on(postgres, mysql)]
     a_csv_field_is_added_without_a_stop,
+    #[slow_on(mysql)]
     the_notes_about_strings_lead_to_times_and_numbers,
     #[slow_on(postgres, mysql)]
     an_odd_value_leaves_the_ordinary_ones_as_they_are,

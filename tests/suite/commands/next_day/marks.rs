@@ -8,10 +8,11 @@ use crate::commands::test::configuration;
 use crate::harness::{Folder, Sqlite, TestDatabase, on_all};
 
 on_all!(
+    #[slow_on(mysql, sqlite)]
     a_late_code_is_never_skipped_and_both_remedies_work,
     #[slow_on(postgres, sqlite)]
     a_late_offset_is_a_dead_letter_until_the_zone_is_set,
-    #[slow_on(postgres)]
+    #[slow_on(postgres, mysql)]
     fractions_that_no_decimal_holds_get_a_guarded_double,
     only_marked_columns_reject_what_they_would_change,
 );

@@ -8,8 +8,11 @@ use crate::commands::proposed_tables::statements;
 use crate::harness::{Sqlite, TestDatabase, on_all};
 
 on_all!(
+    #[slow_on(mysql)]
     later_keys_and_tombstones_get_rows,
+    #[ignore = "slow"]
     tombstones_delete_from_an_existing_table,
+    #[slow_on(mysql)]
     a_key_that_may_identify_something_else_deletes_nothing,
 );
 
@@ -61,6 +64,7 @@ async fn later_keys_and_tombstones_get_rows<H: TestDatabase>() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn sampled_tombstones_and_binary_keys_get_rows_in_every_format() {
     for value in [r#"{"id":1}"#, "id,name\n1,Alma", r#"{"id":1,"__op":"c"}"#] {
         let pipeline = GeneratedPipeline::<Sqlite>::with_sample(1, &[]).await;

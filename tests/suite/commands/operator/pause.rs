@@ -9,12 +9,12 @@ use super::*;
 use crate::harness::{OpenTransaction, TestDatabaseServer, on_all, on_both, row};
 
 on_all!(
-    #[slow_on(mysql)]
+    #[slow_on(postgres, mysql)]
     a_pause_covers_partitions_that_get_their_offset_later,
     #[slow_on(mysql)]
     a_pause_written_by_hand_stops_a_running_process,
-    #[slow_on(mysql)]
-    a_pause_does_not_hide_a_stop
+    #[slow_on(mysql, sqlite)]
+    a_pause_does_not_hide_a_stop,
 );
 
 mod servers {

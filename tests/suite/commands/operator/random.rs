@@ -18,7 +18,10 @@ use super::*;
 use crate::harness::{TestDatabaseServer, on_both, row};
 use crate::mapping::random::seeds;
 
-on_both!(commands_beside_running_processes_write_each_record_once);
+on_both!(
+    #[slow_on(mysql)]
+    commands_beside_running_processes_write_each_record_once,
+);
 
 const PARTITIONS: usize = 4;
 const SEND_INTERVAL: Duration = Duration::from_millis(20);

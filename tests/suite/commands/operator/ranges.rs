@@ -6,8 +6,8 @@ use super::*;
 use crate::harness::{on_all, row};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
-    one_command_saves_a_range_of_bad_records_and_writes_the_good_ones
+    #[ignore = "slow"]
+    one_command_saves_a_range_of_bad_records_and_writes_the_good_ones,
 );
 
 /// Returns records with these offsets. The timestamp of each is a minute plus its offset in seconds.

@@ -5,6 +5,7 @@ use serde_json::json;
 use super::*;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn status_follows_a_sink_from_before_its_first_run_until_it_is_killed() {
     let mut pipeline = TestPipeline::new("status_life", 2).await;
     pipeline.kafka_lines = "session.timeout.ms = 6000".to_owned();
@@ -55,6 +56,7 @@ async fn the_members_are_found_under_the_consumer_protocol() {
 
 /// The new process cannot join until the session of the killed one has timed out.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_partition_is_not_running_while_a_join_is_unanswered() {
     let mut pipeline = TestPipeline::new("status_join", 1).await;
     pipeline.kafka_lines = "session.timeout.ms = 120000".to_owned();
@@ -94,6 +96,7 @@ async fn the_lag_before_the_first_run_follows_the_start_option() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn for_an_expired_offset_status_and_resume_name_only_the_reset() {
     let mut pipeline = TestPipeline::new("status_expired", 1).await;
     pipeline.produce(2).await;

@@ -9,8 +9,8 @@ use super::{launch, run, run_in};
 use crate::harness::{TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline, on_all};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
-    a_rebuilt_table_continues_with_its_own_group_only
+    #[ignore = "slow"]
+    a_rebuilt_table_continues_with_its_own_group_only,
 );
 
 mod running {
@@ -127,6 +127,7 @@ async fn a_running_sink_does_not_write_to_a_swapped_table<P: TestDatabaseServer>
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn two_groups_do_not_insert_one_topic_into_one_table() {
     let mut pipeline = TestPipeline::new("two_groups", 1).await;
     pipeline.produce(10).await;

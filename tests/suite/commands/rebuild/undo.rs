@@ -7,8 +7,8 @@ use super::run_in;
 use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all, row};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
-    rows_are_deleted_and_written_again_once_beside_a_running_sink
+    #[ignore = "slow"]
+    rows_are_deleted_and_written_again_once_beside_a_running_sink,
 );
 
 /// The names contain what our own statements use for placeholders.

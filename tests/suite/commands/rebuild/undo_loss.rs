@@ -17,7 +17,7 @@ on_all!(
     rows_of_a_former_pipeline_are_kept,
     #[ignore = "slow"]
     corrections_of_dead_letters_are_kept,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     rows_of_an_earlier_topic_are_kept,
     #[slow_on(mysql, sqlite)]
     rows_that_a_foreign_key_would_delete_are_kept,

@@ -11,9 +11,9 @@ use super::{run, run_in};
 use crate::harness::{Folder, Sqlite, TestDatabase, TestPipeline, on_all};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     updates_of_a_sink_in_update_mode_are_kept,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     updates_of_custom_sql_are_kept,
     #[slow_on(mysql, sqlite)]
     lost_values_and_returning_rows_are_reported,

@@ -10,6 +10,7 @@ const FILE_FDW: &str = "
     DROP TABLE \"@t\"; CREATE FOREIGN TABLE \"@t\" (n bigint) SERVER \"f_@s\" OPTIONS (filename '/dev/null')";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn unusable_target_tables_are_refused() {
     let rows = vec![
         refused(

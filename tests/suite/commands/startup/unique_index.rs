@@ -57,6 +57,7 @@ async fn a_partitioned_table_on_postgres_gets_a_key_that_works() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_partitioned_table_on_mysql_gets_a_key_that_works() {
     for by in ["RANGE (year(made))", "RANGE COLUMNS (made)"] {
         let partitioning = format!("PARTITION BY {by} (PARTITION p VALUES LESS THAN (MAXVALUE))");

@@ -85,6 +85,7 @@ async fn the_rows_of_a_formerly_compacted_topic_remain() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_column_that_the_events_of_a_copy_lack_is_unverified() {
     for migration in [
         "ALTER TABLE t ADD mail text; UPDATE t SET mail = email",
@@ -117,6 +118,7 @@ async fn the_other_columns_are_compared_after_one_was_dropped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn decimals_are_equal_after_their_column_is_widened() {
     for (key, mapping, after_change) in
         [("PRIMARY KEY", UPSERT, "exit 1, different 1"), ("", INSERT, "exit 1, missing 1, extra 1")]

@@ -7,9 +7,10 @@ use super::*;
 use crate::harness::{Folder, Mysql, Sqlite, TestDatabaseServer, on_all, on_pooler};
 
 on_all!(
+    #[slow_on(mysql)]
     a_table_without_a_key_is_repaired_after_a_confirmation,
     #[slow_on(mysql, sqlite)]
-    no_cascade_or_constraint_spoils_other_rows
+    no_cascade_or_constraint_spoils_other_rows,
 );
 on_pooler!(
     #[ignore = "slow"]

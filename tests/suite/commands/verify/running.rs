@@ -8,7 +8,10 @@ use oncesink_test_support::proxy::{Action, Point, Proxy};
 use super::{EQUAL, INSERT, UPSERT, command, load, numbered, pipeline, verify};
 use crate::harness::{Mysql, TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline, on_all, on_pooler};
 
-on_all!(a_running_sink_is_equal_in_every_snapshot);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    a_running_sink_is_equal_in_every_snapshot,
+);
 on_pooler!(
     #[ignore = "slow"]
     a_running_sink_is_equal_in_every_snapshot

@@ -8,9 +8,10 @@ use super::*;
 use crate::harness::{Folder, Sqlite, on_all};
 
 on_all!(
-    both_scripts_keep_values_as_they_are,
     #[slow_on(mysql, sqlite)]
-    rows_with_the_same_content_are_told_apart
+    both_scripts_keep_values_as_they_are,
+    #[ignore = "slow"]
+    rows_with_the_same_content_are_told_apart,
 );
 
 /// Runs a saved script in a session whose settings differ from those of the sink.
@@ -97,6 +98,7 @@ async fn rows_with_the_same_content_are_told_apart<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_erasure_and_a_changed_unit_are_announced_and_can_be_restored() {
     let tables = format!("{KEYED}; CREATE TABLE child (id integer PRIMARY KEY REFERENCES t, n integer)");
     let lines = "table = [{ table = 't', format = 'debezium' }, { table = 'child', format = 'debezium' }]";

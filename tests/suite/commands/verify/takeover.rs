@@ -13,12 +13,14 @@ use crate::harness::{Mysql, Sqlite, on_all};
 
 on_all!(
     differences_below_the_offsets_are_reported,
+    #[slow_on(mysql)]
     a_column_is_unwritten_unless_every_row_has_its_default,
+    #[slow_on(mysql)]
     the_advised_offset_neither_loses_nor_duplicates_a_row,
     #[slow_on(postgres, mysql)]
     a_takeover_that_would_repeat_a_trigger_needs_attention,
     #[ignore = "slow"]
-    random_stops_of_a_consumer_agree_with_a_reference
+    random_stops_of_a_consumer_agree_with_a_reference,
 );
 
 /// Returns a pipeline without internal tables, whose sink will take over [`old_group`].

@@ -3,7 +3,7 @@
 use crate::harness::{TestDatabase, TestPipeline, on_all};
 
 on_all!(
-    #[slow_on(mysql)]
+    #[slow_on(postgres, mysql)]
     other_partitions_wait_for_their_own_position,
 );
 

@@ -2,7 +2,10 @@
 
 use crate::harness::{TestDatabaseServer, TestPipeline, on_both};
 
-on_both!(repair_numbers_new_rows_after_the_existing_ones);
+on_both!(
+    #[slow_on(mysql)]
+    repair_numbers_new_rows_after_the_existing_ones,
+);
 
 const COLUMNS: [(&str, &str); 3] =
     [("oncesink_events", "id"), ("oncesink_dead_events", "id"), ("oncesink_outbox", "position")];

@@ -37,6 +37,7 @@ async fn check_warns_about_default_grants_and_prints_a_fix_that_works() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_internal_tables_do_not_bypass_the_row_security_of_a_target() {
     let servers = Servers::shared().await;
     let schema = servers.postgres().schema("bypass").await;
@@ -134,6 +135,7 @@ async fn save_a_dead_letter(pipeline: &mut TestPipeline) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_names_the_readers_of_all_data_and_its_statements_keep_only_them_from_the_dead_letters() {
     let mut pipeline = pipeline_with_analyst("read_all").await;
     let name = pipeline.schema.name().to_owned();

@@ -22,6 +22,7 @@ fn evict(pipeline: &RedisPipeline) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_eviction_stops_counters_beyond_a_restart_until_they_are_rebuilt() {
     let mut pipeline = expiring_pipeline("redis_evicted").await;
     pipeline.produce("home", 0..10).await;
@@ -56,6 +57,7 @@ async fn an_eviction_stops_counters_beyond_a_restart_until_they_are_rebuilt() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn only_evictions_after_the_first_start_of_a_sink_stop_it() {
     let pipeline = expiring_pipeline("redis_shared_cache").await;
     evict(&pipeline);

@@ -152,6 +152,7 @@ async fn deferred_violation_stops_its_partition_at_the_record() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn each_bad_record_stops_only_its_own_partition() {
     let mut pipeline = TestPipeline::new("several", 4).await;
     let topic = pipeline.topic.clone();

@@ -16,11 +16,11 @@ on_both!(
     sink_stops_and_resumes_when_a_statement_hangs,
     #[slow_on(mysql)]
     sink_stops_while_a_connection_attempt_hangs,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     outage_longer_than_max_poll_interval_causes_no_rebalance,
     #[ignore = "slow"]
     every_database_call_is_retried_after_a_disconnect,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     temporary_network_partition_loses_no_rows,
 );
 

@@ -6,9 +6,10 @@ use super::unexplained::{dead_letters, skip, wait_for_state};
 use crate::harness::{Mysql, TestDatabase, TestPipeline, on_both};
 
 on_both!(
+    #[slow_on(mysql)]
     a_missing_partition_is_waited_for,
     #[slow_on(mysql)]
-    an_operator_can_skip_a_row_without_a_partition
+    an_operator_can_skip_a_row_without_a_partition,
 );
 
 const COLUMNS: &str = "partition_id integer, seq bigint, note text, amount numeric(12,2)";

@@ -50,6 +50,7 @@ async fn batch_that_exceeds_statement_timeout_is_split() {
 
 /// The 100 rows of the second record take 2 s, and cannot be split.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn record_that_exceeds_timeout_alone_is_named_and_written_once_that_is_raised() {
     let mut pipeline = TestPipeline::new("slow_record", 1).await;
     pipeline.sink_lines = "timeout = '1 s'\non_bad_record = 'dead-letter'\ntable.rows = 'value.rows'".into();

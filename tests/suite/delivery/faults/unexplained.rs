@@ -9,13 +9,13 @@ use super::metric;
 use crate::harness::{Mysql, Sqlite, TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
-    #[slow_on(sqlite)]
+    #[slow_on(mysql, sqlite)]
     records_that_fail_alone_become_dead_letters_and_can_be_replayed,
-    #[slow_on(sqlite)]
+    #[slow_on(mysql, sqlite)]
     skip_stops_before_a_record_that_fails_alone,
     #[slow_on(mysql, sqlite)]
     no_record_is_blamed_when_every_record_fails,
-    #[slow_on(sqlite)]
+    #[slow_on(mysql, sqlite)]
     a_batch_that_exceeds_a_limit_is_written_in_smaller_transactions,
 );
 

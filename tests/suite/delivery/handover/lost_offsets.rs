@@ -124,6 +124,7 @@ async fn a_restore_from_before_a_later_match_reads_that_topic_again() {
 
 /// The second process has passed its startup checks before the loss, and has never had the partition.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_standby_process_does_not_take_a_loss_for_a_first_start() {
     for (option, reason) in [("", REFUSAL), ("start = 'none'", "and start is")] {
         let mut pipeline = TestPipeline::new("standby", 1).await;

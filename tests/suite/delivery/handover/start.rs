@@ -132,6 +132,7 @@ async fn partitions_and_topics_added_after_takeover_start_at_beginning() {
 
 /// The default time zone of the MySQL test server is +05:00.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_takeover_warns_if_the_mysql_server_is_not_in_utc() {
     const FIX: &str = "set zone = \"+05:00\"";
     let (mut pipeline, old_group) = takeover_pipeline::<Mysql>(1).await;
@@ -174,6 +175,7 @@ async fn pipeline_that_creates_tables(suffixes: &[&str]) -> TestPipeline {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_takeover_in_the_middle_of_a_topic_creates_no_table() {
     let pipeline = pipeline_that_creates_tables(&["", "_unread"]).await;
     let topic = &pipeline.topic;

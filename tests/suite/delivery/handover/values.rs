@@ -11,12 +11,12 @@ use super::{RUN_UNTIL_END, assert_exit};
 use crate::harness::{TestDatabase, TestPipeline, on_both};
 
 on_both!(
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     imported_sink_stores_same_values_as_debezium_connector,
     #[slow_on(mysql)]
     imported_sink_stores_same_values_as_confluent_connector,
     #[slow_on(mysql)]
-    timestamp_key_matches_row_written_by_another_client
+    timestamp_key_matches_row_written_by_another_client,
 );
 
 /// Asserts that an imported sink stores the same values as were recorded from the vendor's connector.

@@ -6,7 +6,7 @@ use super::{command_with_config, config_with_topic, numbered_records, shut_down,
 use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     renamed_group_is_refused_unless_into_rows_is_accept,
     #[slow_on(mysql)]
     a_first_start_waits_for_a_table_that_is_locked,

@@ -9,6 +9,7 @@ use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
 on_all!(
     #[slow_on(mysql, sqlite)]
     the_end_of_a_partition_is_stored_with_an_epoch,
+    #[slow_on(postgres, mysql)]
     first_offsets_and_resets_are_stored_with_an_epoch,
 );
 

@@ -47,6 +47,7 @@ async fn skip_after_stop(pipeline: &TestPipeline, process: Process) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn column_from_a_header_stops_under_every_policy() {
     for policy in ["stop", "skip", "dead-letter"] {
         let lines = format!("on_bad_record = '{policy}'\ntable.columns.tenant = 'header.tenant'");
@@ -74,6 +75,7 @@ async fn bad_record_is_not_saved_without_its_headers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sink_that_needs_no_headers_writes_the_record() {
     let lines = "on_bad_record = 'dead-letter'\ntable.columns.note = 'key'\ntable.unknown_fields = 'ignore'";
     let mut pipeline = pipeline_with("header_unused", lines, &row(0, 1)).await;

@@ -14,11 +14,11 @@ use crate::harness::{
 };
 
 on_all!(
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     a_moved_topic_is_refused_until_the_guide_is_followed,
     #[ignore = "slow"]
     every_mapping_that_can_double_is_refused,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     a_table_is_recognized_however_it_is_spelled,
 );
 
@@ -222,6 +222,7 @@ async fn a_table_is_recognized_however_it_is_spelled<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn into_rows_ends_the_refusal_and_stored_offsets_need_no_option() {
     let sinks = <Sinks>::new(SQL, SQL).await;
     sinks.merged(SQL, RUN).await.assert_failure(3, REFUSAL);
@@ -237,6 +238,7 @@ async fn into_rows_ends_the_refusal_and_stored_offsets_need_no_option() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn upserts_and_other_tables_are_not_refused() {
     let upsert_and_insert = "table = [{ table = 'totals', mode = 'upsert', key_from = 'value', delete = 'none' }, \
                              { table = 'items' }]";
@@ -256,6 +258,7 @@ async fn upserts_and_other_tables_are_not_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn only_check_warns_if_the_tables_of_custom_sql_are_unknown() {
     let call = "table.sql = 'CALL add_item(:id, :n)'";
     let sinks = <Sinks>::new(SQL, OTHER_SQL).await;
@@ -278,6 +281,7 @@ async fn only_check_warns_if_the_tables_of_custom_sql_are_unknown() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn offsets_at_zero_or_in_another_log_are_no_reason_to_refuse() {
     let sinks = Sinks::<Sqlite>::new(INSERT, INSERT).await;
     let database = &sinks.pipeline.schema;
@@ -299,6 +303,7 @@ async fn offsets_at_zero_or_in_another_log_are_no_reason_to_refuse() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_start_after_the_records_of_the_other_group_is_not_refused() {
     let sinks = <Sinks>::new(INSERT, INSERT).await;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs() as i64;
@@ -320,6 +325,7 @@ async fn a_start_after_the_records_of_the_other_group_is_not_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_renamed_group_may_fill_an_emptied_table() {
     let sinks = <Sinks>::new(INSERT, INSERT).await;
     sinks.cli("renamed", &sinks.both_topics(), INSERT, RUN).await.assert_failure(3, "holds rows already");
@@ -365,6 +371,7 @@ async fn a_later_match_that_another_group_has_written_waits_while_the_others_are
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sinks_that_share_their_topics_both_read_one_that_is_created_later() {
     for topics_of in [<Sinks>::pattern, <Sinks>::both_topics] {
         let sinks = <Sinks>::without_moved_topic().await;

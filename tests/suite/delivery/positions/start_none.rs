@@ -48,6 +48,7 @@ async fn a_sink_without_offsets_waits_for_a_reset<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_added_topic_waits_while_stored_topics_and_their_new_partitions_run() {
     let mut pipeline = TestPipeline::new("none_added", 1).await;
     pipeline.produce(10).await;

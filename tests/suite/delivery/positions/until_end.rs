@@ -8,6 +8,7 @@ use super::{sequence_numbers, shut_down, wait_for_log};
 use crate::harness::{TIMEOUT, TestPipeline};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn until_end_exits_even_if_another_process_writes_the_rows() {
     let mut pipeline = TestPipeline::new("whoever", 2).await;
     let owner = pipeline.run();

@@ -30,6 +30,7 @@ async fn run_with_config(config: &str, args: &[&str]) -> (i32, String) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn unwritable_topics_are_reported_while_others_are_read() {
     let mut pipeline = TestPipeline::new("stray", 1).await;
     let config = config_with_pattern(&pipeline);

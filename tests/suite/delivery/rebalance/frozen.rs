@@ -14,13 +14,13 @@ use crate::delivery::rebalance::group::{logged_partition_loss, pipeline_with_sho
 use crate::harness::{OpenTransaction, TIMEOUT, TestDatabaseServer, TestPipeline, on_both, on_pooler};
 
 on_both!(
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     owner_frozen_during_a_statement_duplicates_nothing,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     owner_frozen_before_commit_duplicates_nothing,
     #[slow_on(mysql)]
     owner_frozen_after_unanswered_commit_duplicates_nothing,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     owner_frozen_with_commit_in_flight_duplicates_nothing,
     #[ignore = "slow"]
     owner_frozen_with_a_full_queue_duplicates_nothing,

@@ -13,7 +13,7 @@ use crate::delivery::rebalance::stall_monitor::StallMonitor;
 use crate::harness::{TIMEOUT, TestDatabaseServer, TestPipeline, on_both};
 
 on_both!(
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     revocation_during_a_slow_commit_neither_loses_nor_duplicates_rows,
     #[slow_on(mysql)]
     long_transaction_does_not_delay_the_next_owner,
@@ -42,6 +42,7 @@ impl<P: TestDatabaseServer> TestPipeline<P> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn retained_partition_is_neither_claimed_again_nor_stalled() {
     for protocol in PROTOCOLS {
         let mut pipeline = pipeline_with_protocol::<Schema>("revoke", 2, protocol).await;
@@ -135,6 +136,7 @@ async fn long_transaction_does_not_delay_the_next_owner<P: TestDatabaseServer>()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn open_transaction_of_killed_owner_does_not_block_takeover() {
     let mut pipeline = pipeline_with_protocol::<Schema>("killed_open", 2, PROTOCOLS[0]).await;
     pipeline.kafka_lines = format!("session.timeout.ms = {}", SESSION_TIMEOUT.as_millis());

@@ -6,7 +6,10 @@ use oncesink_test_support::eventually_within;
 use crate::delivery::rebalance::group::{count_log_lines, pipeline_with_short_session};
 use crate::harness::{OpenTransaction, TIMEOUT, TestDatabaseServer, on_both};
 
-on_both!(batch_is_merged_again_without_the_fenced_partition,);
+on_both!(
+    #[slow_on(mysql)]
+    batch_is_merged_again_without_the_fenced_partition,
+);
 
 async fn batch_is_merged_again_without_the_fenced_partition<P: TestDatabaseServer>() {
     let mut pipeline = pipeline_with_short_session::<P>("sharedkey", 2).await;

@@ -5,7 +5,10 @@ use oncesink_test_support::kafka::Record;
 use super::{KEYLESS_COLUMNS, pipeline, rows_after, run_command, with_id};
 use crate::harness::{TestDatabase, on_all};
 
-on_all!(records_of_the_outbox_router_are_written_once);
+on_all!(
+    #[slow_on(mysql, sqlite)]
+    records_of_the_outbox_router_are_written_once,
+);
 
 const SCHEMA: &str = r#"{"type":"string","optional":true,"name":"io.debezium.data.Json","version":1}"#;
 

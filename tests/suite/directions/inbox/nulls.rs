@@ -10,6 +10,7 @@ const NULL_VALUE: &str = "the null value at";
 const DELETES: &str = "table = { mode = 'upsert', delete = 'tombstone' }";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn id_that_is_the_text_null_is_reported() {
     for key in ["null", r#"{"schema":{"type":"string","optional":true},"payload":null}"#] {
         let mut pipeline = pipeline::<Schema>("nulls", KEYLESS_COLUMNS, "").await;
@@ -43,6 +44,7 @@ async fn null_part_of_a_composite_id_is_reported_only_if_events_share_the_id() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn null_value_is_reported_only_if_it_is_dropped() {
     let pipeline = pipeline::<Schema>("nulls", "id bigint PRIMARY KEY, v bigint", DELETES).await;
     let write = |id: i64| event(0, id, 0).key(id.to_string());

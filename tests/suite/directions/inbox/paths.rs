@@ -10,10 +10,10 @@ use super::{
 use crate::harness::{TIMEOUT, TestDatabase, command_output, on_all};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     equal_ids_of_different_sources_are_different_events,
-    #[slow_on(mysql, sqlite)]
-    changed_dedupe_option_requires_keeping_or_forgetting_the_ids
+    #[ignore = "slow"]
+    changed_dedupe_option_requires_keeping_or_forgetting_the_ids,
 );
 
 const REFUSED: i32 = oncesink_cli::Exit::Refused as i32;

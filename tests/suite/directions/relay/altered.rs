@@ -3,7 +3,10 @@
 use super::*;
 use crate::harness::on_both;
 
-on_both!(a_new_column_and_a_new_type_apply_to_the_next_event);
+on_both!(
+    #[slow_on(mysql)]
+    a_new_column_and_a_new_type_apply_to_the_next_event,
+);
 
 async fn a_new_column_and_a_new_type_apply_to_the_next_event<P: TestDatabase>() {
     let mut pipeline = RelayPipeline::<P>::new("altered").await;

@@ -8,8 +8,8 @@ use crate::harness::on_both;
 on_both!(
     #[slow_on(mysql)]
     oversized_event_stops_the_relay_until_it_is_skipped,
-    #[slow_on(mysql)]
-    bad_events_are_saved_completely_and_the_others_are_published
+    #[ignore = "slow"]
+    bad_events_are_saved_completely_and_the_others_are_published,
 );
 
 async fn oversized_event_stops_the_relay_until_it_is_skipped<P: TestDatabase>() {

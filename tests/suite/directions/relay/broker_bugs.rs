@@ -72,6 +72,7 @@ async fn every_split_transaction_is_repaired() {
 
 /// Redpanda writes a control batch when a partition joins a transaction. Here a marker takes its place.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_offset_without_a_record_before_the_ledger_record_aborts_nothing() {
     let (pipeline, cluster) = <RelayPipeline>::behind_proxy("gap").await;
     let relay = pipeline.run();

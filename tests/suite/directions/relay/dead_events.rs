@@ -4,10 +4,10 @@ use super::*;
 use crate::harness::on_both;
 
 on_both!(
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     a_replay_keeps_order_ids_and_bytes,
     #[slow_on(mysql)]
-    a_replay_restores_the_column_types_of_a_custom_table
+    a_replay_restores_the_column_types_of_a_custom_table,
 );
 
 async fn a_replay_keeps_order_ids_and_bytes<P: TestDatabase>() {

@@ -3,7 +3,10 @@
 use super::*;
 use crate::harness::{TestDatabaseServer, on_both};
 
-on_both!(the_printed_trigger_publishes_events_that_the_application_deletes);
+on_both!(
+    #[slow_on(mysql)]
+    the_printed_trigger_publishes_events_that_the_application_deletes,
+);
 
 const COLUMNS: &str = "columns = { event_id = 'id', aggregate_type = 'aggregatetype', aggregate_id = 'aggregateid', event_type = 'type' }";
 

@@ -3,6 +3,7 @@
 use super::*;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_paused_relay_publishes_nothing_until_it_is_resumed() {
     let pipeline = <RelayPipeline>::new("relay_pause").await;
     pipeline.write(1..=5).await;

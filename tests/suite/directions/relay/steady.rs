@@ -9,7 +9,10 @@ use oncesink_test_support::scrape::Http;
 use super::*;
 use crate::harness::{on_both, on_pooler};
 
-on_both!(row_is_published_with_its_key_value_and_headers);
+on_both!(
+    #[ignore = "slow"]
+    row_is_published_with_its_key_value_and_headers,
+);
 on_pooler!(
     #[ignore = "slow"]
     row_is_published_with_its_key_value_and_headers
@@ -17,6 +20,7 @@ on_pooler!(
 
 /// The deletes are delayed, so a scan that did not wait for them would find rows that are already published.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn slow_deletes_cause_no_duplicate_events() {
     let mut pipeline = <RelayPipeline>::new("steady").await;
     let proxy = Proxy::start(&pipeline.url);

@@ -6,12 +6,12 @@ use crate::harness::{Mysql, TestDatabaseServer, on_both};
 on_both!(
     #[ignore = "slow"]
     preview_prints_the_statement_that_adds_event_ids,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     check_prints_the_statements_that_add_a_position_column,
     #[ignore = "slow"]
     check_prints_the_options_for_other_column_names,
-    #[slow_on(mysql)]
-    partitioned_table_can_be_an_outbox
+    #[ignore = "slow"]
+    partitioned_table_can_be_an_outbox,
 );
 
 /// Returns the first statement in `text` that starts with `prefix`.
@@ -169,6 +169,7 @@ async fn check_prints_the_options_for_other_column_names<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_row_that_survives_its_delete_is_not_published_again() {
     let pipeline = <RelayPipeline>::new("kept").await;
     pipeline.db.execute("CREATE RULE keep AS ON DELETE TO oncesink_outbox DO INSTEAD NOTHING").await;

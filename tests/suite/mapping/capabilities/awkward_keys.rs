@@ -13,8 +13,8 @@ use super::types::{each, indexed_in_part};
 use crate::harness::{TestDatabase, TestPipeline, on_all};
 
 on_all!(
-    #[slow_on(mysql)]
-    an_accepted_key_is_found_again
+    #[slow_on(mysql, sqlite)]
+    an_accepted_key_is_found_again,
 );
 
 /// Returns JSON values for a class. No two of them are the same key in any of its types.

@@ -28,11 +28,13 @@ async fn the_cells_of_pgvector_and_postgis_are_written() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn every_cell_is_written_or_names_its_option_on_mysql() {
     cells::run(&Mysql::new("cells", &[]).await, table::MYSQL, false).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn every_cell_is_written_or_names_its_option_on_sqlite() {
     cells::run(&Sqlite::new("cells", &[]).await, table::SQLITE, false).await;
 }

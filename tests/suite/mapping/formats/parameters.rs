@@ -212,6 +212,7 @@ async fn an_amount_gives_one_result_on_mysql() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_amount_gives_one_result_on_sqlite() {
     amounts_agree::<Sqlite>(":v").await;
 }

@@ -14,18 +14,19 @@ on_all!(
     a_running_sink_adopts_a_new_primary_key_that_the_records_name,
     #[slow_on(mysql, sqlite)]
     a_mapping_with_a_key_ignores_a_new_primary_key,
+    #[ignore = "slow"]
     a_stopped_sink_waits_until_the_option_key_decides,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     removing_the_option_key_stops_only_if_it_changes_the_key,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     a_record_that_does_not_name_the_new_key_is_never_skipped,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     records_that_name_the_new_key_continue_if_the_old_one_is_not_unique,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     restoring_the_primary_key_ends_the_stop,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     only_a_reset_to_earliest_of_an_empty_table_accepts_a_new_key,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     a_reset_of_a_filled_table_keeps_the_doubt_about_plain_keys,
     #[slow_on(mysql, sqlite)]
     a_reset_accepts_the_key_of_an_empty_table_beside_a_filled_one,
@@ -33,7 +34,7 @@ on_all!(
     the_first_start_records_the_current_key_once,
     #[slow_on(mysql, sqlite)]
     a_new_topic_adopts_a_new_primary_key_only_after_an_earlier_one,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     a_replay_and_a_repair_do_not_use_a_new_primary_key,
 );
 

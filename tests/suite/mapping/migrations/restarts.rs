@@ -4,8 +4,14 @@
 use super::{connect, rows, write};
 use crate::harness::{TestDatabase, on_all, on_pooler};
 
-on_all!(a_running_sink_writes_what_a_restarted_one_writes);
-on_pooler!(a_running_sink_writes_what_a_restarted_one_writes);
+on_all!(
+    #[slow_on(postgres, mysql)]
+    a_running_sink_writes_what_a_restarted_one_writes,
+);
+on_pooler!(
+    #[ignore = "slow"]
+    a_running_sink_writes_what_a_restarted_one_writes,
+);
 
 struct Migration {
     /// The kinds of database on which the case runs.

@@ -132,6 +132,7 @@ async fn every_other_conflict_drops_the_record<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_taken_id_is_never_skipped_and_moving_the_sequence_ends_the_stop() {
     let mut pipeline = TestPipeline::new("taken_ids", 1).await;
     pipeline

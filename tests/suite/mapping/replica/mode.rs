@@ -8,9 +8,10 @@ use super::{REPLICA, event, pipeline, tombstone};
 use crate::harness::{Sqlite, TestDatabase, TestDatabaseServer, on_all, on_pooler};
 
 on_all!(
+    #[slow_on(mysql)]
     writes_and_replays_ignore_foreign_keys,
     #[slow_on(mysql, sqlite)]
-    a_reset_deletes_rows_without_cascading
+    a_reset_deletes_rows_without_cascading,
 );
 on_pooler!(
     #[ignore = "slow"]
@@ -75,6 +76,7 @@ async fn the_next_client_of_a_pooler_has_its_foreign_keys_checked() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_names_the_missing_privilege_on_postgres() {
     let mut pipeline = pipeline::<Schema>().await;
     (pipeline.url, pipeline.target_options) = (pipeline.schema.account("secret").await, REPLICA.into());

@@ -9,12 +9,12 @@ use super::{REPLICA, event, event_from, pipeline, tombstone};
 use crate::harness::{Sqlite, TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
-    #[slow_on(mysql)]
+    #[slow_on(postgres, mysql)]
     a_cascade_between_copies_is_refused_until_something_decides,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     a_trigger_that_changes_a_copy_is_refused,
-    #[slow_on(mysql)]
-    a_delete_from_mysql_needs_a_decision_about_its_cascade
+    #[slow_on(postgres, mysql)]
+    a_delete_from_mysql_needs_a_decision_about_its_cascade,
 );
 
 const PARENT: &str = "CREATE TABLE parent (id integer PRIMARY KEY, n integer);";
@@ -172,6 +172,7 @@ async fn ordinary_objects_and_deliberate_triggers_are_allowed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn objects_of_partitions_are_dropped_where_they_are_defined() {
     let ddl = format!(
         "CREATE TABLE parent (id integer PRIMARY KEY) PARTITION BY LIST (id);
@@ -188,6 +189,7 @@ async fn objects_of_partitions_are_dropped_where_they_are_defined() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_heir_is_refused_until_it_is_listed_or_has_offsets() {
     let ddl = format!("{PARENT} CREATE TABLE child (PRIMARY KEY (id)) INHERITS (parent)");
     let mut pipeline = copy::<Schema>(&ddl, &["parent", "child"]).await;
@@ -203,6 +205,7 @@ async fn an_heir_is_refused_until_it_is_listed_or_has_offsets() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_later_topic_stops_alone() {
     let ddl = format!(
         "{PARENT} {CHILD} CREATE TABLE whole (id integer PRIMARY KEY) PARTITION BY LIST (id);

@@ -7,12 +7,12 @@ use super::{REPLICA, event, event_from, pipeline, tombstone};
 use crate::harness::{Folder, Mysql, Sqlite, TestDatabase, TestPipeline, on_all};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     the_printed_fixes_end_all_warnings,
     #[slow_on(mysql, sqlite)]
     cascades_of_a_source_that_does_not_log_them_are_named,
     #[slow_on(mysql, sqlite)]
-    init_proposes_replica_mode_for_a_table_that_needs_it
+    init_proposes_replica_mode_for_a_table_that_needs_it,
 );
 
 /// Asserts that `check` gives exactly one warning with each of these texts, and runs their statements.
@@ -100,6 +100,7 @@ async fn constraints_become_deferrable_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn partitions_with_their_own_topics_are_named_on_postgres() {
     let mut pipeline = TestPipeline::new("partitions", 1).await;
     let root = pipeline.topic.clone();

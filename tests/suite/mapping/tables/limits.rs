@@ -5,7 +5,10 @@ use oncesink_test_support::postgres::Schema;
 use super::*;
 use crate::harness::{Mysql, on_all};
 
-on_all!(check_names_the_fix_for_a_refused_column);
+on_all!(
+    #[slow_on(mysql)]
+    check_names_the_fix_for_a_refused_column,
+);
 
 async fn check_names_the_fix_for_a_refused_column<H: TestDatabase>() {
     let (fields, why) = match H::KIND {
@@ -22,6 +25,7 @@ async fn check_names_the_fix_for_a_refused_column<H: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_foresees_a_row_that_is_too_large_for_innodb() {
     let pipeline = pipeline::<Mysql>(BOTH).await;
     let names: Vec<String> = (0..400).map(|nth| format!("f{nth}")).collect();

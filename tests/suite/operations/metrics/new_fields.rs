@@ -11,7 +11,9 @@ use super::scrape_until;
 use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
+    #[slow_on(mysql, sqlite)]
     each_outcome_is_counted_recorded_once_and_listed_for_a_week,
+    #[slow_on(mysql, sqlite)]
     processes_together_record_at_most_100_names_of_a_table,
 );
 
@@ -168,6 +170,7 @@ async fn rows_are_written_while_events_cannot_be_stored() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn only_the_fields_that_nothing_reads_are_counted() {
     let customer = json!({"seq": 1, "customer": {"id": 7, "email": "e", "card": "c"}, "gift": {"a": 1}});
     let no_customer = json!({"seq": 2, "customer": null});

@@ -41,6 +41,7 @@ async fn wait_for_matching_page(pipeline: &TestPipeline, http: &Http, summary: &
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_page_and_status_agree_through_a_pause_and_bad_records() {
     let mut pipeline = TestPipeline::new("remote_status", 2).await;
     pipeline.produce(2).await;

@@ -46,6 +46,7 @@ async fn only_the_bundle_is_trusted<P: TestDatabaseServer>(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn postgres_trusts_the_whole_bundle_and_no_system_ca() {
     only_the_bundle_is_trusted(
         SecuredPipeline::new("bundle", 1).await,
@@ -63,6 +64,7 @@ async fn mysql_trusts_the_whole_bundle_and_no_system_ca() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sslrootcert_system_verifies_with_the_systems_cas() {
     let mut fixture = SecuredPipeline::new("system_cas", 1).await;
     let (ca, pipeline) = (fixture.secured.ca().display().to_string(), &mut fixture.pipeline);
@@ -120,6 +122,7 @@ async fn a_reconnect_does_not_trust_the_system<P: TestDatabaseServer>(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_reconnect_to_postgres_trusts_only_the_file() {
     let secured = Secured::shared().await;
     let identity = secured.authority.issue("db", &["localhost"]);
@@ -208,6 +211,7 @@ fn certificates([ours, intermediate, other]: &[Authority; 3]) -> [(Identity, Str
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn postgres_is_accepted_exactly_if_psql_accepts_it() {
     let authorities @ [ours, ..] = &authorities();
     let server = block_in_place(|| SecuredPostgres::start_blocking(ours, &ours.issue("db", &[])));

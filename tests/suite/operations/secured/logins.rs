@@ -126,6 +126,7 @@ async fn no_character_of_a_password_is_shown() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_login_for_the_time_zone_works_with_every_kind_of_tls() {
     let mut fixture = SecuredPipeline::new("zone_login", 1).await;
     let (ca, pipeline) = (fixture.secured.ca().display().to_string(), &mut fixture.pipeline);

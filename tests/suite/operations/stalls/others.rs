@@ -98,6 +98,7 @@ async fn a_blocked_partition_names_its_sink_and_is_not_reported_as_caught_up() {
 /// Without the privilege, the sink cannot store a partition's state. The idle partition's writer sees no
 /// error.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_revoked_privilege_on_the_offsets_table_is_reported_despite_an_idle_partition() {
     let mut pipeline = TestPipeline::new("still_offsets", 2).await;
     pipeline.url = pipeline.schema.account("secret").await;

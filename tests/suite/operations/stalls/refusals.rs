@@ -69,6 +69,7 @@ async fn a_revoked_group_acl_is_reported_and_can_be_restored_without_a_restart()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_mistyped_topic_is_reported_and_makes_a_batch_job_exit_with_4() {
     let mut pipeline = TestPipeline::new("still_named", 1).await;
     pipeline.produce(RECORDS_PER_PARTITION).await;

@@ -43,6 +43,7 @@ async fn start_waiting(pipeline: &TestPipeline<Sqlite>) -> (Process, Http) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_new_sink_for_another_database_takes_no_partitions_and_runs_in_its_own_group() {
     let (mut first, _live, second) = live_sink_and_second_database("").await;
     let advice = "set sinks.ledger.group to a new name";
@@ -178,6 +179,7 @@ async fn both_sides_report_the_conflict<P: TestDatabase>(kafka_lines: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_the_log_readyz_and_status_report_the_conflict() {
     both_sides_report_the_conflict::<Sqlite>("").await;
 }

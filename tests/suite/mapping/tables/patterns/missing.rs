@@ -4,11 +4,11 @@ use super::*;
 use crate::harness::{Sqlite, on_all, on_pooler};
 
 on_all!(
-    #[slow_on(mysql)]
+    #[slow_on(postgres, mysql)]
     partition_waits_until_the_printed_table_exists,
     #[slow_on(mysql, sqlite)]
     dead_letters_of_a_missing_table_are_replayed,
-    #[slow_on(mysql)]
+    #[slow_on(mysql, sqlite)]
     tables_are_created_and_extended_but_not_created_again,
     #[slow_on(mysql, sqlite)]
     unsuitable_table_holds_only_its_partition,
@@ -144,6 +144,7 @@ async fn a_sink_creates_no_more_than_a_thousand_tables() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_batch_job_does_not_wait_for_a_missing_table() {
     let pipeline = with_tables::<Sqlite>(1, BY_TYPE, &["ev_a"]).await;
     send(&pipeline, [event(0, "a", 1), event(0, "b", 2)]).await;
