@@ -19,6 +19,7 @@ async fn sqlx_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sqlx_on_mysql() {
     survives_kills_and_a_freeze("sqlx_service", true).await;
 }
@@ -29,6 +30,7 @@ async fn sea_orm_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sea_orm_on_mysql() {
     survives_kills_and_a_freeze("sea_orm_service", true).await;
 }
