@@ -97,7 +97,7 @@ async fn missing_privileges_are_reported_with_a_grant_statement() {
 
 #[tokio::test]
 async fn column_privileges_must_show_which_heir_has_a_row() {
-    const UPSERT: &str = r#"{"table":{"mode":"upsert","delete":"none"}}"#;
+    const UPSERT: &str = r#"{"table":{"mode":"upsert","delete":"none","key_from":"value"}}"#;
     let tables = "CREATE TABLE t (a integer PRIMARY KEY, b integer);
                   CREATE TABLE history (PRIMARY KEY (a, b)) INHERITS (t)";
     let fixture = Fixture::new("heir_grants", tables).await;
