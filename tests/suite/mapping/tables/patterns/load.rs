@@ -18,7 +18,7 @@ const ROUNDS: i32 = 6;
 async fn two_instances_load_300_tables_through_kills<H: TestDatabase>() {
     let lines = "batch.rows = 200\ntable = { table = 'ev_${header.kind}', create = true }";
     let mut pipeline = with_tables::<H>(PARTITIONS, lines, &[]).await;
-    pipeline.kafka_lines = "session.timeout.ms = 6000\nheartbeat.interval.ms = 500".to_owned();
+    pipeline.kafka_lines = "session.timeout.ms = 6000".to_owned();
     for table in 0..TABLES / 2 {
         pipeline.schema.execute(&format!("CREATE TABLE ev_{table} (id integer)")).await;
     }
