@@ -20,7 +20,7 @@ const MAPPINGS: [(&str, &str); 7] = [
     ("header.kind", "mode = 'upsert', delete = 'tombstone', exclude = ['type', 'gone']"),
     ("value.type", "key_from = 'value', delete = 'none', delete_when.'value.gone' = true"),
     ("value.type", "exclude = ['gone']"),
-    ("header.kind", "mode = 'upsert', columns.n.add = true, delete = 'none', unknown_fields = 'ignore'"),
+    ("header.kind", "mode = 'upsert', columns.n.add = true, delete = 'tombstone', unknown_fields = 'ignore'"),
     ("header.kind", "mode = 'update', delete = 'tombstone', unknown_fields = 'ignore'"),
     ("value.type", "key_from = 'value', delete = 'none', newer = 'n', unknown_fields = 'ignore'"),
 ];
