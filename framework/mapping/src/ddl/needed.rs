@@ -121,6 +121,9 @@ pub(crate) struct PlannedTables<T> {
     removed_problems: HashSet<ProblemKind>,
 }
 
+/// The index of a mapping and, for a pattern, one of its tables.
+type MappingId = (usize, Option<TableName>);
+
 /// The table, the column and the reason of a bad record.
 type ProblemKind = (String, String, Reason);
 
@@ -174,9 +177,16 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
                 || mapping.section.table_pattern.is_some();
         }
 
+        if !can_continue || !are_waiting {
+            return Ok(Box::new(plan));
+        }
+
         // Each mapping is compiled anew, because it must see the columns that the previous one has added.
-        for (mapping, records) in with_records.iter().filter(|_| can_continue && are_waiting) {
-            plan.make_room(topic, (mapping.section.index, mapping.section.named_table.as_ref()), records)?;
+        let mut written = plan.written_records(topic, records)?;
+        for (mapping, records) in &with_records {
+            let wanted = id_of(mapping);
+            let written = written.remove(&wanted).unwrap_or_default();
+            plan.make_room(topic, &wanted, records, &written)?;
         }
         Ok(Box::new(plan))
     }
@@ -326,25 +336,47 @@ impl<T: Table> PlannedTables<T> {
         self.factory.compile_with(&self.config, topic, records, &|name, _| Ok(self.tables.get(name).cloned()))
     }
 
-    /// Adds and widens the columns that the records need in the table of one mapping, which is given by its
-    /// index and, for a pattern, by that table.
+    /// Returns the records from which each mapping writes a row. In a long list of mappings, each must not
+    /// route the records of all others again.
+    fn written_records<'r>(
+        &self,
+        topic: &str,
+        records: &[Record<'r>],
+    ) -> Result<HashMap<MappingId, Vec<Record<'r>>>, String> {
+        let mappings = self.compile(topic, records)?;
+        let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
+        let arena = RecordArena::default();
+        let mut router = RecordRouter::new(routes, &arena);
+
+        let mut written = HashMap::<_, Vec<_>>::new();
+        for record in records {
+            let mut writers = HashSet::new();
+            let _ = router.route(record, &mut |step| {
+                writers.extend((step.action == RowAction::Write).then(|| id_of(step.mapping)));
+                Ok(())
+            });
+            writers.into_iter().for_each(|id| written.entry(id).or_default().push(*record));
+        }
+        Ok(written)
+    }
+
+    /// Adds and widens the columns that the records need in the table of one mapping. `written` are those of
+    /// them from which it writes a row.
     fn make_room(
         &mut self,
         topic: &str,
-        wanted: (usize, Option<&TableName>),
+        wanted: &MappingId,
         records: &[Record<'_>],
+        written: &[Record<'_>],
     ) -> Result<(), String> {
         let mappings = self.compile(topic, records)?;
         let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
-        let mapping = routes.mappings().find(|mapping| {
-            (mapping.section.index, mapping.section.named_table.as_ref()) == wanted
-                && mapping.absent.is_none()
-        });
+        let mapping = routes.mappings().find(|mapping| id_of(mapping) == *wanted && mapping.absent.is_none());
         let Some(mapping) = mapping else { return Ok(()) };
         let Some(name) = table_name(&mapping.section, topic) else { return Ok(()) };
 
         let arena = RecordArena::default();
-        let mut unknown = self.examine(routes, mapping, records, &arena);
+        let mut unknown = self.examine(routes, mapping, written, &arena);
         if let Some(TextFormat::Csv(csv)) = &mapping.section.text {
             csv.add_types(&mut unknown.rows, records, suggests_identifier, &arena);
         }
@@ -469,6 +501,10 @@ struct RejectedFields<'b> {
     reported: HashSet<(String, String)>,
     /// Those of the names whose objects would fill a column with the option `flatten`.
     flattened: HashSet<String>,
+}
+
+fn id_of<T>(mapping: &Mapping<T>) -> MappingId {
+    (mapping.section.index, mapping.section.named_table.clone())
 }
 
 /// Returns the columns that the options of a mapping name, and that its table lacks.
