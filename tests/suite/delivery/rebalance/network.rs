@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use oncesink_test_support::kafka::{ApiKey, Kafka, KafkaCluster, KafkaOptions};
-use oncesink_test_support::scrape::Http;
+use oncesink_test_support::scrape::{Http, Scrape};
 use oncesink_test_support::{Servers, eventually_within};
 
 use crate::harness::{TIMEOUT, TestPipeline};
@@ -111,7 +111,10 @@ async fn process_that_rejoins_without_partitions_is_ready() {
         pipeline.produce(10).await;
         pipeline.wait_for_all_rows().await;
         cluster.network().pass(name);
-        first.wait_for_line(|line| line.text.contains("in a consumer group rebalance"), TIMEOUT).await;
+
+        // librdkafka reports the loss as a revocation if the fenced process has just unassigned the partition.
+        let count = |scrape: &Scrape, kind| scrape.sum("oncesink_rebalances_total", &[("kind", kind)]);
+        http.scrape_until(TIMEOUT, |scrape| count(scrape, "lost") + count(scrape, "revoke") > 0.0).await;
 
         // A stall is reported only after a delay, so the process must still be ready after four seconds.
         let lost_at = Instant::now();

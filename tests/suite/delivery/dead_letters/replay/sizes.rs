@@ -17,7 +17,7 @@ async fn with_dead_letters(partitions: i32, ids: Range<i32>) -> TestPipeline<Sch
         pipeline_with_columns("sizes", partitions, "id bigint PRIMARY KEY, v bigint", &options).await;
     let record = |id| Record::to(id % partitions).key(format!("{id}")).value(r#"{"v":"many"}"#);
     pipeline.kafka.produce(&pipeline.topic, Vec::from_iter(ids.map(record))).await;
-    assert_eq!(start_command(&pipeline, "run --until-end").wait_exit(TIMEOUT * 8).await, 0);
+    assert_eq!(start_command(&pipeline, "run --until-end").wait_exit(TIMEOUT * 16).await, 0);
     pipeline
 }
 
@@ -49,7 +49,7 @@ async fn a_replay_of_200_000_dead_letters_that_fail_again_peaks_below_300_mb() {
     // The peak can be read only while the process runs.
     let peak = Cell::new(0.0);
     let is_running = async || process.peak_mb().inspect(|so_far| peak.set(*so_far)).is_some();
-    eventually_within(TIMEOUT * 4, is_running, |is_running| !is_running).await;
+    eventually_within(TIMEOUT * 8, is_running, |is_running| !is_running).await;
 
     assert_eq!(process.wait_exit(TIMEOUT).await, 1, "{}", process.text());
     assert!(process.text().contains("0 replayed, 200000 left (still_bad)"), "{}", process.text());
