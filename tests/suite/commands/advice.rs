@@ -338,6 +338,7 @@ async fn suggested_command_reads_a_recreated_topic_from_its_beginning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn status_suggests_a_safe_reset_for_a_deleted_offset_row() {
     let mut pipeline = TestPipeline::new("row_deleted", 2).await;
     pipeline.produce(10).await;

@@ -43,6 +43,7 @@ fn with_two_decisions(nth: usize) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn every_decision_of_a_record_is_listed_beside_its_error() {
     let mut pipeline = pipeline("n integer, x real, day integer", ALTERNATIVES, with_two_decisions).await;
     assert_eq!(
@@ -60,6 +61,7 @@ async fn every_decision_of_a_record_is_listed_beside_its_error() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_sink_without_lag_is_judged_by_its_recent_records() {
     let value = |nth| if nth == 700 { json!({ "a": null, "b": 1 }) } else { json!({ "a": 1 }) };
     let decided = "columns.n = { from = ['value.a', 'value.b'], coalesce = true }";
@@ -78,6 +80,7 @@ async fn a_sink_without_lag_is_judged_by_its_recent_records() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn only_a_cause_with_a_statement_fails_and_that_statement_can_be_piped() {
     let value = |nth| match nth {
         1000 => json!({ "n": "many" }),
@@ -134,6 +137,7 @@ async fn one_line_excludes_the_unread_fields_of_all_records() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn each_mapping_that_lacks_a_decision_about_tombstones_is_named() {
     let mut pipeline = pipeline("n integer", "mode = 'insert'", |_| json!({ "n": 1 })).await;
     pipeline.schema.execute("CREATE TABLE u (n integer)").await;

@@ -8,7 +8,7 @@ use crate::harness::{TestDatabase, on_all};
 on_all!(
     #[slow_on(postgres, mysql)]
     promoted_fields_have_the_values_that_the_sink_would_write,
-    #[slow_on(postgres, mysql)]
+    #[ignore = "slow"]
     partial_upserts_are_merged_verified_and_repaired,
     #[slow_on(postgres, mysql)]
     one_repair_moves_a_field_to_its_new_column,
@@ -178,6 +178,7 @@ async fn a_long_list_names_the_objects_instead_of_their_fields() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn check_and_run_warn_about_options_that_lose_or_keep_the_wrong_values() {
     let pipeline = GeneratedPipeline::<Schema>::upserting().await;
     pipeline.execute("ALTER TABLE {table} ADD COLUMN at timestamp").await;

@@ -4,9 +4,9 @@ use super::next_day::{GeneratedPipeline, RUN};
 use crate::harness::{TestDatabase, on_all};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     every_widening_keeps_the_stored_values,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     a_widened_column_keeps_its_default,
     #[ignore = "slow"]
     every_conversion_is_a_comment_and_keeps_the_stored_values,

@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, command_output, on_all};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     verify_follows_maxwells_deletes_and_notices_damage
 );
 

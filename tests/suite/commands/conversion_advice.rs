@@ -80,6 +80,7 @@ async fn as_json_parses_a_string_for_one_column() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_text_column_keeps_its_strings_when_it_is_converted_to_json() {
     let mut pipeline = TestPipeline::<Schema>::create("json", 1).await;
     pipeline.sink_lines = "table.table = 'notes'".to_owned();

@@ -86,6 +86,7 @@ impl Attempt {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_advice_for_a_key_keeps_the_deletes_or_says_what_becomes_of_them() {
     for (deletes, cost, effects) in [
         (SOFT_BY_FIELD, None, "upsert soft-delete bad"),

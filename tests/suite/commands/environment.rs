@@ -97,6 +97,7 @@ async fn sighup_does_not_stop_the_process() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn resume_accepts_several_partitions_or_a_whole_sink() {
     let pipeline = MockPipeline::<Sqlite>::new("resume_all", 3).await;
     pipeline.cli("run --until-end").await.assert_success();

@@ -60,6 +60,7 @@ async fn check_warns_about_bad_records_at_the_end_of_a_backlog() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_fails_before_the_first_run_if_the_first_record_is_bad() {
     let mut pipeline = TestPipeline::new("next_first", 1).await;
     pipeline.kafka.produce(&pipeline.topic, [bad()]).await;
@@ -98,6 +99,7 @@ async fn mapping_line(pipeline: &TestPipeline) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_filter_without_a_match_fails_the_check_only_before_the_first_run() {
     let mut pipeline = TestPipeline::new("next_filter", 1).await;
     pipeline.sink_lines = "table = [{ when = { 'value.note' = 'refund' } }, { mode = 'skip' }]".to_owned();

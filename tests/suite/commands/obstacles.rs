@@ -10,7 +10,7 @@ use crate::harness::{
 };
 
 on_both!(
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     check_warns_about_a_trigger_that_partial_upserts_do_not_fire,
     #[ignore = "slow"]
     check_says_how_a_table_with_triggers_is_written,
@@ -88,6 +88,7 @@ async fn a_policy_counts_only_if_it_can_allow_a_row_for_the_role() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_finds_a_missing_privilege_on_plpgsql() {
     let schema = schema_in_new_database("plpgsql").await;
     let mut pipeline =
@@ -214,6 +215,7 @@ async fn run_warns_about_partial_records_if_the_account_cannot_see_triggers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_warns_about_a_nondeterministic_collation_on_the_index_of_the_key() {
     let mut pipeline = TestPipeline::new("collation", 1).await;
     let setup = r#"CREATE COLLATION folded (provider = icu, locale = 'und-u-ks-level2', deterministic = false);

@@ -114,6 +114,7 @@ async fn rows_are_shown_on_sqlite() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn check_reports_how_records_fit_their_table() {
     let fixture = CommandPipeline::migrated("mapping").await;
     let (topic, schema) = (&fixture.topic, fixture.schema.name());

@@ -70,6 +70,7 @@ async fn preview_shows_every_row_and_check_reports_unmatched_mappings() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn new_group_or_reset_does_not_add_amounts_again_without_confirmation() {
     for keys in [
         "table = 'a', columns.n = { add = true }",

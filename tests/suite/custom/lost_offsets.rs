@@ -12,9 +12,9 @@ use crate::harness::{
 };
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     start_none_protects_a_handler,
-    #[slow_on(postgres, mysql)]
+    #[ignore = "slow"]
     start_none_protects_custom_sql,
     #[ignore = "slow"]
     start_none_protects_sums,

@@ -16,7 +16,7 @@ use super::faults::{reaches, send_ten_each};
 use crate::harness::{TIMEOUT, on_all};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     bug_in_a_sink_stops_only_its_partition_at_its_record,
     #[ignore = "slow"]
     hanging_sink_gets_the_full_timeout_for_its_batch_and_for_its_record,

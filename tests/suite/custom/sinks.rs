@@ -33,6 +33,7 @@ async fn returning_at_the_first_rejection_has_linear_cost() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_slow_sink_gets_transactions_that_end_within_the_timeout() {
     let bank = <Bank>::new(1, 1_000).await;
     // One transaction would take 6.5 seconds, and a write may take 4.

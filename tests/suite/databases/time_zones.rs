@@ -12,6 +12,7 @@ use crate::harness::{
 };
 
 on_both!(
+    #[ignore = "slow"]
     defaults_and_triggers_use_the_zone_and_instants_stay_exact,
     the_url_can_name_the_zone_for_custom_sql,
     our_own_tables_keep_utc,

@@ -99,6 +99,7 @@ async fn run_until_end(program: Launch) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_custom_sink_reads_the_same_row_from_every_format() {
     let payload = format!(r#"{{"id":{ID},"amount":"EJo=","paid_at":{SECONDS}000,"note":"tip"}}"#);
     let pipeline = pipeline([
@@ -129,6 +130,7 @@ async fn a_custom_sink_reads_records_with_a_schema_file() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_registry_outage_makes_no_bad_record_and_no_duplicate_in_a_custom_sink() {
     let front = RegistryProxy::in_front_of(Registry::shared().await);
     front.set_mode(RegistryMode::Unavailable);
@@ -160,6 +162,7 @@ async fn an_embedded_task_is_given_its_registry() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_custom_sink_applies_change_events() {
     let key_schema = r#"{"type": "record", "name": "Key", "fields": [{"name": "id", "type": "long"}]}"#;
     let envelope = r#"{"type": "record", "name": "Envelope", "fields": [

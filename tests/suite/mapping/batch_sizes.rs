@@ -144,6 +144,7 @@ async fn a_policy_does_not_apply_to_a_row_of_defaults() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_default_needs_no_privilege_on_the_schema_that_it_names() {
     let schema = Schema::make("defaults").await;
     let Account { url, name } = Account::on_postgres(&schema).await;

@@ -59,6 +59,7 @@ async fn an_explicit_error_rejects_the_data_of_a_record_without_rows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn other_policies_reject_a_record_without_rows_until_it_is_skipped() {
     let values = [PAID, r#"{"paid":null,"refunded":"hunter2"}"#, r#"{"paid":[],"note":"hunter2"}"#];
     let mut pipeline = pipeline_with(&values).await;

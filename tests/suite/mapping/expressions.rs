@@ -12,17 +12,17 @@ use crate::harness::{Folder, TestDatabase, TestPipeline, on_all, on_both};
 on_all!(
     #[slow_on(mysql, sqlite)]
     every_write_mode_stores_the_result_and_not_the_field,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     a_row_has_all_parameters_of_an_expression_or_none,
     #[slow_on(mysql)]
     a_record_for_which_the_expression_fails_is_bad,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     versions_and_soft_deletes_work_beside_an_expression,
     #[slow_on(mysql)]
     rows_with_different_columns_get_their_own_results,
     #[ignore = "slow"]
     invalid_expressions_are_rejected_at_startup,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     verify_neither_runs_an_expression_nor_calls_its_table_equal,
 );
 

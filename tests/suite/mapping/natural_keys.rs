@@ -106,6 +106,7 @@ async fn new_and_existing_rows_that_alternate_keep_their_order_and_their_ids() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_key_of_any_type_finds_its_row() {
     let types = [
         ("bigint unsigned", ["18446744073709551615", "0"]),

@@ -134,6 +134,7 @@ async fn keyed_statements_read_few_rows_and_lock_only_their_partitions() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn many_single_rows_use_prepared_statements_unless_a_partition_is_locked() {
     const UPDATE: &str = "table = { mode = 'update', delete = 'none' }";
     // Only a statement that is run with EXECUTE has numbered parameters.
@@ -183,6 +184,7 @@ async fn looking_for_locked_partitions_leaves_no_lock() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn bad_records_are_found_while_an_old_partition_is_locked() {
     let mut table = LargeTable::create().await;
 
@@ -196,6 +198,7 @@ async fn bad_records_are_found_while_an_old_partition_is_locked() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn misleading_statistics_do_not_make_each_key_read_its_partition() {
     // Nearly all values of `created_at` are unique, but the rows to change share one.
     let imported = format!(

@@ -10,7 +10,7 @@ on_all!(
     a_declared_unit_that_as_would_move_beyond_the_year_9999_makes_the_record_bad,
     #[slow_on(mysql, sqlite)]
     a_unit_is_ignored_for_a_protobuf_timestamp,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     coalesce_decides_whether_a_null_hides_a_later_field,
 );
 

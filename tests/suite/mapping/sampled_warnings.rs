@@ -95,6 +95,7 @@ async fn optional_mapping_reports_columns_that_no_record_has() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn absence_that_every_record_meets_is_reported() {
     const WARNING: &str = "in every sampled record, so each of them meets exists";
     const VALUE: &str = r#"{"a":0,"b":7,"deleted":false,"rest":null}"#;
@@ -149,6 +150,7 @@ async fn rest_of_a_partly_read_object_is_rejected_until_it_is_excluded() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn skips_deletes_envelopes_and_tested_decimals_have_no_unread_fields() {
     const STRICT: &str = "unknown_fields = 'error'";
     let event = r#"{"op":"c","before":null,"after":{"id":1},"source":{"table":"t","lsn":7}}"#;

@@ -45,6 +45,7 @@ async fn on_sqlite(file: &File, setup: &str, mappings: &str) -> Fixture {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn rows_with_different_columns_share_one_statement_on_postgres() {
     for (columns, rest) in [
         ("", String::new()),

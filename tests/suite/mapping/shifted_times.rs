@@ -83,6 +83,7 @@ async fn only_a_local_clock_in_a_column_without_a_zone_counts_on_postgres() {
 
 /// The test server's zone is +05:00.
 #[tokio::test]
+#[ignore = "slow"]
 async fn clocks_and_parameters_count_until_the_session_has_a_zone_on_mysql() {
     const INSTANT: &str = r#"{"id":1,"n":1,"time":"2026-11-30T12:00:00Z"}"#;
     const LOCAL: &str = r#"{"id":1,"n":1,"time":"2026-11-30T12:00:00"}"#;

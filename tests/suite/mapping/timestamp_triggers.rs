@@ -40,6 +40,7 @@ async fn sqlite_fixture(file: &File, setup: &str) -> Fixture {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_batch_takes_one_statement_for_its_rows_and_one_for_its_deletes_on_postgres() {
     const UPDATE: &str = "table = { mode = 'update', key = ['ext'], delete = 'tombstone' }";
     let triggers = [

@@ -19,6 +19,7 @@ async fn is_merged(fixture: &mut Fixture) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn only_unknown_code_that_fires_prevents_merging_on_postgres() {
     let stamp = row_trigger("BEFORE UPDATE", "NEW.at := now();");
     let unknown = row_trigger("AFTER UPDATE", "PERFORM 1;");

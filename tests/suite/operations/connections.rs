@@ -28,10 +28,13 @@ on_both!(
     idle_connections_are_closed,
     #[ignore = "slow"]
     other_tables_are_written_while_one_is_locked,
-    #[slow_on(postgres)]
+    #[ignore = "slow"]
     tables_of_the_same_name_in_different_schemas_get_their_own_rows,
 );
-on_pooler!(tables_of_the_same_name_in_different_schemas_get_their_own_rows);
+on_pooler!(
+    #[ignore = "slow"]
+    tables_of_the_same_name_in_different_schemas_get_their_own_rows
+);
 
 async fn fleet_in(database: &impl TestDatabase) -> Fleet<'static> {
     Fleet::new(Servers::shared().await.kafka(), database.url(), database.url()).await

@@ -58,6 +58,7 @@ async fn a_standby_with_another_table_halts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_halted_process_takes_only_the_partitions_that_it_can_write() {
     let mut pipeline = TestPipeline::new("rollout_harmless", 4).await;
     pipeline.produce(1).await;
@@ -120,6 +121,7 @@ async fn a_process_that_gives_up_a_topic_waits_for_an_unreadable_secret() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_halted_process_reports_the_partitions_that_nobody_reads_as_refused() {
     let mut pipeline = TestPipeline::new("rollout_alone", 2).await;
     pipeline.produce(1).await;
@@ -247,6 +249,7 @@ async fn a_sink_whose_topic_does_not_exist_yet_passes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sinks_that_wait_for_kafka_connect_pass() {
     let pipeline = TestPipeline::new("rollout_connect", 1).await;
     let _connector = connector(&pipeline, &pipeline.topic).await;

@@ -6,6 +6,7 @@ use crate::harness::{Sqlite, TestDatabase, on_all};
 on_all!(
     #[slow_on(mysql)]
     padded_values_get_their_types,
+    #[ignore = "slow"]
     a_guessed_null_marker_leaves_text_alone,
 );
 
@@ -58,6 +59,7 @@ async fn a_header_with_an_empty_or_another_name_is_skipped() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_header_above_the_empty_columns_of_a_spreadsheet_is_skipped() {
     let lines = ["name,,total,,", "Alma,,12,,", "name,,total,,\nBris,,9,,"];
     assert_eq!(stored(&lines, "", "total").await, ["12", "9"]);

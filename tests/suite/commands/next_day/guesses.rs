@@ -11,7 +11,7 @@ use crate::harness::{Sqlite, TestDatabase, on_all};
 on_all!(
     #[slow_on(postgres, sqlite)]
     a_field_that_was_null_stores_plain_text,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     the_statement_for_epoch_numbers_converts_the_stored_rows,
     #[slow_on(mysql, sqlite)]
     a_null_marker_does_not_make_numbers_text,

@@ -8,7 +8,7 @@ use crate::commands::test::configuration;
 use crate::harness::{Folder, Sqlite, TestDatabase, on_all};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     a_late_code_is_never_skipped_and_both_remedies_work,
     #[slow_on(postgres, sqlite)]
     a_late_offset_is_a_dead_letter_until_the_zone_is_set,

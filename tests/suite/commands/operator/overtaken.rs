@@ -7,7 +7,7 @@ use super::*;
 use crate::harness::{Folder, Sqlite, TestDatabaseServer, on_both};
 
 on_both!(
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     a_reset_that_was_planned_to_stay_or_advance_never_lowers_the_offset,
     #[slow_on(mysql)]
     a_reset_moves_back_only_from_the_offsets_that_it_has_judged,

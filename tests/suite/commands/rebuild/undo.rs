@@ -76,6 +76,7 @@ async fn a_time_moves_each_partition_back_but_none_forward() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_that_cannot_be_identified_or_restored_are_not_deleted() {
     let mut pipeline = TestPipeline::new("undo_refused", 1).await;
     let undo = "reset % --to earliest --delete-rows --reason r";

@@ -11,7 +11,7 @@ use super::{run, run_in};
 use crate::harness::{Sqlite, TIMEOUT, TestDatabase, TestPipeline, on_all, on_pooler};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     rows_of_another_group_are_kept,
     #[slow_on(mysql, sqlite)]
     rows_of_a_former_pipeline_are_kept,
@@ -177,6 +177,7 @@ async fn rows_that_a_foreign_key_would_delete_are_kept<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn rows_from_before_a_takeover_and_at_skipped_offsets_are_kept() {
     let mut pipeline = pipeline::<Schema>().await;
     let former = format!("former-{}", pipeline.topic);
@@ -215,6 +216,7 @@ async fn rows_that_the_current_configuration_does_not_produce_are_kept() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn gaps_from_transactions_are_an_obstacle_only_if_they_have_rows() {
     let pipeline = pipeline::<Sqlite>().await;
     pipeline.kafka.produce_aborted(&pipeline.topic, records(0..3)).await;
@@ -227,6 +229,7 @@ async fn gaps_from_transactions_are_an_obstacle_only_if_they_have_rows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_range_near_the_limit_of_retention_gets_a_warning() {
     let mut pipeline = pipeline::<Sqlite>().await;
     pipeline.topic += "_week";

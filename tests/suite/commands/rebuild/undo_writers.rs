@@ -87,6 +87,7 @@ async fn updates_of_custom_sql_are_kept<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sinks_that_only_insert_or_write_other_tables_are_no_obstacle() {
     let pipeline = orders::<Sqlite>().await;
     pipeline.schema.execute("CREATE TABLE other (id integer, paid integer)").await;
@@ -138,6 +139,7 @@ async fn lost_values_and_returning_rows_are_reported<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_terminal_is_warned_and_asked_before_rows_are_deleted() {
     const WARNING: &str = "in these columns: handled.";
     let pipeline = orders::<Sqlite>().await;

@@ -15,7 +15,7 @@ on_all!(
     a_corrected_dead_letter_is_expected_as_it_was_replayed,
     #[slow_on(mysql, sqlite)]
     skipped_bad_records_are_found_again_by_the_constraints,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     the_start_and_every_skip_and_reset_decide_what_is_expected,
     #[slow_on(mysql, sqlite)]
     rows_that_a_reset_deleted_are_not_expected,

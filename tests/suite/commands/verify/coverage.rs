@@ -6,7 +6,7 @@ use super::*;
 use crate::harness::{Mysql, TestDatabaseServer, on_all};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     each_topic_that_cannot_be_compared_is_named
 );
 

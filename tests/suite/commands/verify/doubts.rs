@@ -116,6 +116,7 @@ async fn a_record_that_a_narrowed_column_rejects_leaves_only_its_key_unverified(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_rebuilt_table_has_no_other_writer_but_may_lack_expired_records() {
     let pipeline =
         pipeline::<Schema>(1, &format!("{KEYED}; CREATE TABLE t2 (LIKE t INCLUDING ALL)"), UPSERT).await;

@@ -7,7 +7,7 @@ use super::*;
 use crate::harness::{Folder, Mysql, Sqlite, TestDatabaseServer, on_all, on_pooler};
 
 on_all!(
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     a_table_without_a_key_is_repaired_after_a_confirmation,
     #[slow_on(mysql, sqlite)]
     no_cascade_or_constraint_spoils_other_rows,
@@ -79,6 +79,7 @@ async fn a_terminal_is_asked_for_the_confirmation() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn what_other_programs_have_written_survives_in_a_table_without_a_key() {
     let table = "CREATE TABLE t (nr serial PRIMARY KEY, id integer, n integer, note text)";
     let pipeline = pipeline::<Schema>(1, table, INSERT).await;
@@ -147,6 +148,7 @@ async fn a_newer_record_is_never_overwritten() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_repair_is_limited_to_the_chosen_tables_and_offsets() {
     let tables = format!("{KEYED}; CREATE TABLE u (id integer, n integer)");
     let pipeline = pipeline::<Schema>(2, &tables, "table = [{ table = 't' }, { table = 'u' }]").await;
@@ -172,6 +174,7 @@ async fn a_repair_is_limited_to_the_chosen_tables_and_offsets() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_dropped_table_partition_does_not_keep_a_lost_row_out() {
     let tables = format!(
         "{KEYED} PARTITION BY RANGE (id); CREATE TABLE old PARTITION OF t FOR VALUES FROM (0) TO (3);

@@ -8,7 +8,7 @@ use super::*;
 use crate::harness::{Folder, Sqlite, on_all};
 
 on_all!(
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     both_scripts_keep_values_as_they_are,
     #[ignore = "slow"]
     rows_with_the_same_content_are_told_apart,

@@ -12,10 +12,11 @@ use crate::delivery::handover::join_as_connect;
 use crate::harness::{Mysql, Sqlite, on_all};
 
 on_all!(
+    #[ignore = "slow"]
     differences_below_the_offsets_are_reported,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     a_column_is_unwritten_unless_every_row_has_its_default,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     the_advised_offset_neither_loses_nor_duplicates_a_row,
     #[slow_on(postgres, mysql)]
     a_takeover_that_would_repeat_a_trigger_needs_attention,

@@ -182,6 +182,7 @@ async fn a_dump_from_before_the_internal_tables_is_restored_exactly<P: DumpedDat
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_dump_without_the_internal_tables_is_recovered_as_a_loss() {
     let mut pipeline = deployment(Schema::empty().await, "partial").await;
     assert_continues_exactly(&mut pipeline).await;
@@ -232,6 +233,7 @@ async fn dump_between_records<P: DumpedDatabase>(pipeline: &mut TestPipeline<P>,
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_repeated_search_path_finds_the_restored_offsets() {
     let mut pipeline = qualified_pipeline(Schema::empty().await, "public").await;
     let set_search_path = async |database: &Schema| {

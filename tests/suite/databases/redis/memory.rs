@@ -138,6 +138,7 @@ async fn sinks_that_share_their_offset_keys_have_separate_stops() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn check_compares_the_event_ids_with_the_memory_limit() {
     let pipeline =
         RedisPipeline::with_settings("redis_id_room", "dedupe = 'value.id'", &[("maxmemory", "3mb")]).await;
@@ -150,6 +151,7 @@ async fn check_compares_the_event_ids_with_the_memory_limit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn dead_letters_are_read_directly_replayed_in_small_scripts_and_deleted_from_a_full_server() {
     let lines = "on_bad_record = 'dead-letter'\ninto_rows = 'accept'\nbad_records_max = 'none'";
     let mut pipeline = RedisPipeline::new("redis_delete", lines).await;

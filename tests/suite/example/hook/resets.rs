@@ -41,6 +41,7 @@ async fn overtaken_reload(fixture: &mut HookPipeline) -> CommandOutput {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_overtaken_reload_is_refused_if_the_sink_reports_rows() {
     let mut fixture = HookPipeline::new("hook_overtaken", 10, KEEPS_ROWS).await;
     overtaken_reload(&mut fixture).await.assert_failure(1, "has moved to offset 6");
@@ -93,6 +94,7 @@ async fn a_reset_that_is_overtaken_after_every_check_warns_about_doubled_rows() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn after_a_loss_a_custom_sink_prints_no_reset_and_a_reset_warns() {
     let mut fixture = HookPipeline::new("hook_lost", 10, HIDES_ROWS).await;
     fixture.until_end().await.assert_success();

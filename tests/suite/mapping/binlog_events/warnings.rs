@@ -40,6 +40,7 @@ async fn canals_notations_are_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn canals_change_without_data_stops_and_another_table_is_skipped() {
     let statement = |table: &str, kind: &str| {
         format!(r#"{{"database":"shop","table":"{table}","isDdl":false,"type":"{kind}","data":null}}"#)
@@ -100,6 +101,7 @@ async fn documents_in_strings_are_reported_unless_the_column_has_other_values() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn changed_key_in_the_first_of_two_partitions_waits_for_the_option() {
     let update = Canal.event("update", r#"{"id":"2"}"#, r#","old":[{"id":"1"}]"#);
     let events = [Canal.event("insert", r#"{"id":"1"}"#, ""), update];

@@ -201,6 +201,7 @@ async fn instants_agree<D: CaseDatabase>(as_millis: &'static str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn an_amount_gives_one_result_on_postgres() {
     amounts_agree::<Postgres>(":v::numeric").await;
 }

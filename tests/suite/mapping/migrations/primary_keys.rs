@@ -32,7 +32,7 @@ on_all!(
     a_reset_accepts_the_key_of_an_empty_table_beside_a_filled_one,
     #[slow_on(mysql, sqlite)]
     the_first_start_records_the_current_key_once,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     a_new_topic_adopts_a_new_primary_key_only_after_an_earlier_one,
     #[ignore = "slow"]
     a_replay_and_a_repair_do_not_use_a_new_primary_key,

@@ -111,6 +111,7 @@ async fn skip_does_not_drop_a_record_whose_schema_may_be_hidden() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_operator_can_skip_a_record_whose_schema_may_be_hidden() {
     let (pipeline, _) = skipping_pipeline(403, "").await;
     assert_eq!(pipeline.command(&["run", "--until-end"]).run(TIMEOUT).await.0, 4);

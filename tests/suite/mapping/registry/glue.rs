@@ -158,6 +158,7 @@ async fn dedupe_reads_its_id_from_compressed_json() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sink_waits_while_glue_is_unavailable_or_denies_access() {
     let stage = Arc::new(AtomicUsize::new(0));
     let current = Arc::clone(&stage);

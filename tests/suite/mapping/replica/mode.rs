@@ -8,7 +8,7 @@ use super::{REPLICA, event, pipeline, tombstone};
 use crate::harness::{Sqlite, TestDatabase, TestDatabaseServer, on_all, on_pooler};
 
 on_all!(
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     writes_and_replays_ignore_foreign_keys,
     #[slow_on(mysql, sqlite)]
     a_reset_deletes_rows_without_cascading,

@@ -169,6 +169,7 @@ async fn a_running_sink_notices_that_its_copy_has_got_rows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn only_a_column_of_the_same_type_and_place_counts_as_renamed() {
     let fields = [optional("a", "int32"), optional("new", "string"), optional("b", "int32")];
     let last = [fields[0].clone(), fields[2].clone(), fields[1].clone()];

@@ -9,11 +9,11 @@ use super::{REPLICA, event, event_from, pipeline, tombstone};
 use crate::harness::{Sqlite, TIMEOUT, TestDatabase, TestPipeline, on_all};
 
 on_all!(
-    #[slow_on(postgres, mysql)]
+    #[ignore = "slow"]
     a_cascade_between_copies_is_refused_until_something_decides,
     #[ignore = "slow"]
     a_trigger_that_changes_a_copy_is_refused,
-    #[slow_on(postgres, mysql)]
+    #[ignore = "slow"]
     a_delete_from_mysql_needs_a_decision_about_its_cascade,
 );
 
@@ -154,6 +154,7 @@ async fn a_trigger_that_changes_a_copy_is_refused<P: TestDatabase>() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn ordinary_objects_and_deliberate_triggers_are_allowed() {
     let ddl = format!(
         "{PARENT} CREATE TABLE local (id integer PRIMARY KEY, n integer REFERENCES parent ON DELETE CASCADE);

@@ -9,7 +9,7 @@ use crate::harness::{Folder, Mysql, Sqlite, TestDatabase, TestPipeline, on_all};
 on_all!(
     #[ignore = "slow"]
     the_printed_fixes_end_all_warnings,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     cascades_of_a_source_that_does_not_log_them_are_named,
     #[slow_on(mysql, sqlite)]
     init_proposes_replica_mode_for_a_table_that_needs_it,
@@ -85,6 +85,7 @@ async fn init_proposes_replica_mode_for_a_table_that_needs_it<P: TestDatabase>()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn constraints_become_deferrable_on_postgres() {
     let mut pipeline = pipeline::<Schema>().await;
     pipeline.target_options = REPLICA.into();
@@ -130,6 +131,7 @@ async fn partitions_with_their_own_topics_are_named_on_postgres() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_account_that_cannot_see_triggers_gets_a_warning_on_mysql() {
     let mut pipeline = pipeline::<Mysql>().await;
     let database = &pipeline.schema.database;

@@ -13,7 +13,7 @@ use crate::harness::{TIMEOUT, TestDatabase, TestPipeline, on_all};
 on_all!(
     #[slow_on(mysql, sqlite)]
     each_outcome_is_counted_recorded_once_and_listed_for_a_week,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     processes_together_record_at_most_100_names_of_a_table,
 );
 

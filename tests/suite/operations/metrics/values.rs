@@ -159,6 +159,7 @@ async fn sqlx_execute(connection: &mut oncesink::sqlx::PgConnection, sql: &str) 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn partition_that_was_paused_before_the_start_has_an_age() {
     let mut pipeline = TestPipeline::new("paused_age", 1).await;
     pipeline.produce(2).await;

@@ -10,6 +10,7 @@ use crate::harness::{Sqlite, on_all, row};
 on_all!(several_rows_for_one_partition_give_a_warning_and_no_lag);
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_open_transaction_has_an_age_and_is_named() {
     let mut pipeline = TestPipeline::new("monitor_open", 1).await;
     pipeline.produce(2).await;

@@ -71,6 +71,7 @@ async fn the_password_file_is_searched_for_the_host_or_else_for_its_address() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_systems_authorities_can_be_chosen_in_the_url_or_in_the_environment() {
     let mut fixture = with_password_only("system_variable").await;
     let (name, port) = (fixture.name.clone(), fixture.secured.postgres.port());

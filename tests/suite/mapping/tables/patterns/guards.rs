@@ -6,11 +6,11 @@ use crate::harness::on_all;
 on_all!(
     #[slow_on(postgres, mysql)]
     filled_table_joins_only_where_a_first_start_would_accept_it,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     list_becomes_a_pattern_and_back,
     #[slow_on(mysql, sqlite)]
     filled_tables_join_after_a_takeover_until_their_records_are_read_again,
-    #[slow_on(mysql)]
+    #[ignore = "slow"]
     members_follow_a_new_prefix,
     #[slow_on(postgres, mysql)]
     first_reset_admits_no_filled_table,

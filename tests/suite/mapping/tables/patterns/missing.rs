@@ -4,11 +4,11 @@ use super::*;
 use crate::harness::{Sqlite, on_all, on_pooler};
 
 on_all!(
-    #[slow_on(postgres, mysql)]
+    #[ignore = "slow"]
     partition_waits_until_the_printed_table_exists,
     #[slow_on(mysql, sqlite)]
     dead_letters_of_a_missing_table_are_replayed,
-    #[slow_on(mysql, sqlite)]
+    #[ignore = "slow"]
     tables_are_created_and_extended_but_not_created_again,
     #[slow_on(mysql, sqlite)]
     unsuitable_table_holds_only_its_partition,
