@@ -10,6 +10,8 @@ use serde_json::Value;
 use super::events::Events;
 use super::moved::Moved;
 use super::operations::Operations;
+use super::pattern::Pattern;
+use super::purged::Purged;
 use super::remembered::Remembered;
 use super::session::{AFTER, BEFORE, Session};
 use super::stray_commit::StrayCommit;
@@ -202,6 +204,36 @@ async fn continue_with_remembered_facts(kind: &'static str) {
     }
 }
 
+async fn continue_with_members(kind: &'static str) {
+    let dump = Target::dump_name(kind, "pattern");
+    if let Some(version) = new_version() {
+        let scenario = Pattern::new(kind).await;
+        scenario.fill().await;
+        write(&version.join(&dump), scenario.place.dump().await, &scenario.words().await);
+    }
+
+    for version in versions_with(&dump) {
+        let scenario = Pattern::new(kind).await;
+        scenario.place.load(&read(&version.join(&dump), &scenario.words().await)).await;
+        scenario.finish().await;
+    }
+}
+
+async fn continue_after_purged_gap(kind: &'static str) {
+    let dump = Target::dump_name(kind, "purged");
+    if let Some(version) = new_version() {
+        let scenario = Purged::new(kind).await;
+        scenario.fill().await;
+        write(&version.join(&dump), scenario.place.dump().await, &scenario.words().await);
+    }
+
+    for version in versions_with(&dump) {
+        let scenario = Purged::new(kind).await;
+        scenario.place.load(&read(&version.join(&dump), &scenario.words().await)).await;
+        scenario.finish().await;
+    }
+}
+
 mod redis {
     #[tokio::test(flavor = "multi_thread")]
     async fn overridden_offsets_and_stops_of_earlier_versions_stay_in_force() {
@@ -220,6 +252,11 @@ mod redis {
 }
 
 mod postgres {
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_members_of_a_pattern_of_earlier_versions_stay_in_force() {
+        super::continue_with_members("postgres").await;
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn keys_new_fields_and_overridden_offsets_of_earlier_versions_stay_in_force() {
         super::continue_with_remembered_facts("postgres").await;
@@ -247,6 +284,11 @@ mod postgres {
 }
 
 mod mysql {
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_members_of_a_pattern_of_earlier_versions_stay_in_force() {
+        super::continue_with_members("mysql").await;
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn keys_new_fields_and_overridden_offsets_of_earlier_versions_stay_in_force() {
         super::continue_with_remembered_facts("mysql").await;
@@ -279,6 +321,16 @@ mod mysql {
 }
 
 mod sqlite {
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_members_of_a_pattern_of_earlier_versions_stay_in_force() {
+        super::continue_with_members("sqlite").await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_stop_for_a_purged_tombstone_stays_in_force() {
+        super::continue_after_purged_gap("sqlite").await;
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn keys_new_fields_and_overridden_offsets_of_earlier_versions_stay_in_force() {
         super::continue_with_remembered_facts("sqlite").await;

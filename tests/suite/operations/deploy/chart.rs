@@ -13,7 +13,7 @@ use super::*;
 use crate::harness::TestDatabase;
 
 /// The last release, whose chart and manifest must stay upgradable.
-const EARLIER_COMMIT: &str = "20c46a92";
+const EARLIER_COMMIT: &str = "8e19b518";
 /// A reference to the key that [`Cluster::container`] gives each Secret.
 const SECRET_URL: &str = "${file:/run/secrets/database/url}";
 
