@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::UNIX_EPOCH;
 
 use oncesink_test_support::eventually_within;
-use oncesink_test_support::kafka::Record;
+use oncesink_test_support::kafka::{Network, Record};
 
 use crate::harness::{Sqlite, TIMEOUT, TestDatabase, TestPipeline, on_all};
 
@@ -109,6 +109,23 @@ async fn a_recent_record_before_the_gap_shows_that_nothing_was_purged() {
     set_complete_until(&pipeline, Some(27)).await;
     pipeline.kafka.produce(&pipeline.topic, [row(0, 5, 1)]).await;
     leave_gap(&pipeline, 0).await;
+
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count("t").await, 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_negative_retention_means_that_no_tombstone_is_purged() {
+    let options = format!("{DELETES}kafka.properties.'client.id' = 'redpanda'");
+    let mut pipeline = started::<Sqlite>(1, "compact", &options, 27).await;
+    set_complete_until(&pipeline, Some(27)).await;
+    leave_gap(&pipeline, 0).await;
+    pipeline.kafka.produce(&pipeline.topic, [row(0, 5, 0)]).await;
+
+    // Kafka itself accepts no negative value.
+    let network = Network::in_front_of(pipeline.kafka.bootstrap());
+    network.replace_setting("redpanda", "86400000", "-0000001");
+    pipeline.brokers = network.bootstrap();
 
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.count("t").await, 2);

@@ -199,6 +199,11 @@ impl Network {
         client_state(&self.clients, client).replies.replace_cluster_id(real, reported);
     }
 
+    /// Makes every setting with the `real` value seem to have the `reported` one, which must be as long.
+    pub fn replace_setting(&self, client: &str, real: &'static str, reported: &'static str) {
+        client_state(&self.clients, client).replies.replace_setting(real, reported);
+    }
+
     /// Sets whether the Metadata replies to this client list no brokers.
     pub fn hide_brokers(&self, client: &str, are_hidden: bool) {
         client_state(&self.clients, client).replies.hide_brokers(are_hidden);

@@ -1,5 +1,5 @@
 //! Edits a broker's replies for the [`Network`](super::Network). It can drop a reply, hide request types in
-//! `ApiVersions`, change the cluster id, and replace the broker's address with that of the relay.
+//! `ApiVersions`, change the cluster id or a setting, and replace the broker's address with that of the relay.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -73,6 +73,8 @@ struct State {
     hides_assignments: bool,
     /// The real cluster id and its replacement, both encoded.
     cluster_id: Option<[Vec<u8>; 2]>,
+    /// The real value of a setting and its replacement, which has the same length.
+    setting: Option<[&'static str; 2]>,
 }
 
 impl Replies {
@@ -92,6 +94,10 @@ impl Replies {
 
     pub(super) fn replace_cluster_id(&self, real: &str, reported: Option<&str>) {
         self.state().cluster_id = Some([Some(real), reported].map(compact_string));
+    }
+
+    pub(super) fn replace_setting(&self, real: &'static str, reported: &'static str) {
+        self.state().setting = Some([real, reported]);
     }
 
     pub(super) fn hide_brokers(&self, are_hidden: bool) {
@@ -154,6 +160,12 @@ impl Replies {
             let at = find(frame, real).expect("the cluster id in a Metadata reply");
             let body = [&frame[4..at], reported, &frame[at + real.len()..]].concat();
             *frame = (body.len() as u32).to_be_bytes().iter().chain(&body).collect();
+        }
+
+        if let (ApiKey::DescribeConfigs, Some([real, reported])) = (request.api, state.setting) {
+            while let Some(at) = find(frame, real.as_bytes()) {
+                frame[at..at + real.len()].copy_from_slice(reported.as_bytes());
+            }
         }
 
         let (_, loss, lost) = state.to_lose.take_if(|(reply, ..)| {

@@ -69,10 +69,11 @@ impl WriteAttempt {
                     part.slice().rule_out_compaction();
                     is_encoding_outdated = true;
                 }
-                (TopicCleanup::Compacted { tombstone_retention_ms, also_deletes }, Some(store))
-                    if known.is_harmless_until <= now() =>
-                {
-                    let examination = guard.reason_to_stop(store, part, tombstone_retention_ms, also_deletes);
+                (
+                    TopicCleanup::Compacted { tombstone_retention_ms: Some(retention), also_deletes },
+                    Some(store),
+                ) if known.is_harmless_until <= now() => {
+                    let examination = guard.reason_to_stop(store, part, retention, also_deletes);
                     let reason = self.call("reading complete_until", examination).await?;
                     if let Some(reason) = reason.map_err(TransactionOutcome::RolledBack)? {
                         return Err(TransactionOutcome::PurgedGap(part.topic_partition().clone(), reason));

@@ -52,7 +52,8 @@ pub(crate) enum TopicCleanup {
     Uncompacted,
     /// With `also_deletes`, retention removes the last record of a key too.
     Compacted {
-        tombstone_retention_ms: i64,
+        /// `None` means that tombstones are never purged.
+        tombstone_retention_ms: Option<i64>,
         also_deletes: bool,
     },
 }
@@ -100,11 +101,13 @@ impl Monitor {
         let settings = self.ask(move |client| ffi::topic_setting(client, &name, &keys, TIMEOUT)).await?;
         let [Some(policy), retention] = &settings[..] else { return Ok(TopicCleanup::Unknown) };
 
-        Ok(match retention.as_ref().and_then(|milliseconds| milliseconds.parse().ok()) {
+        Ok(match retention.as_ref().and_then(|milliseconds| milliseconds.parse::<i64>().ok()) {
             _ if !policy.contains("compact") => TopicCleanup::Uncompacted,
-            Some(tombstone_retention_ms) => {
-                TopicCleanup::Compacted { tombstone_retention_ms, also_deletes: policy.contains("delete") }
-            }
+            Some(milliseconds) => TopicCleanup::Compacted {
+                // Redpanda reports -1 if it keeps tombstones for ever, which is its default.
+                tombstone_retention_ms: (milliseconds >= 0).then_some(milliseconds),
+                also_deletes: policy.contains("delete"),
+            },
             None => TopicCleanup::Unknown,
         })
     }
