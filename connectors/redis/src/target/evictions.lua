@@ -1,34 +1,35 @@
 -- Compares the server's count of evicted keys with the baseline of one consumer group. evictions.rs explains
--- the rules. The script reads INFO itself, so that no process can store a count that is out of date.
+-- the rules.
 --
 -- KEYS: the sorted set of the script counter, and the index of the entries.
--- ARGV: the action, the consumer group, and the range of the names of its offset entries.
--- The reply has the evictions that stop the sink, those that a new baseline leaves unjudged, and 1 if there is
--- something to store.
+-- ARGV: the action, the consumer group, the range of the names of its offset entries, the server's run_id, its
+-- evicted_keys and its maxmemory_policy, and the stored count that the caller had seen before it read those.
+-- The reply has the evictions that stop the sink, those that a new baseline leaves unjudged, 1 if there is
+-- something to store, and a stored count if that is higher than the caller's and new to it.
 local action, group = ARGV[1], ARGV[2]
 local RUN_ID, COUNT, STOP = 'run_id ' .. group, 'evicted_keys ' .. group, 'eviction_stop ' .. group
 
-local info = redis.call('INFO', 'server', 'stats', 'memory')
-local function field(name)
-  return string.match(info, '\n' .. name .. ':(%S*)') or ''
-end
 -- A score holds twelve hexadecimal digits exactly.
-local run_id = tonumber('0x' .. string.sub(field('run_id'), 1, 12)) or 0
-local count = tonumber(field('evicted_keys')) or 0
+local run_id = tonumber('0x' .. string.sub(ARGV[5], 1, 12)) or 0
+local count, policy, seen_count = tonumber(ARGV[6]), ARGV[7], tonumber(ARGV[8])
 
 local members, stored = redis.call('ZRANGE', KEYS[1], '0', '-1', 'WITHSCORES'), {}
 for at = 1, #members, 2 do
   stored[members[at]] = tonumber(members[at + 1])
 end
+if stored[RUN_ID] == run_id and count < (stored[COUNT] or 0) and stored[COUNT] ~= seen_count then
+  return { 0, 0, 0, stored[COUNT] }
+end
+
 local has_offsets = #redis.call('ZRANGE', KEYS[2], ARGV[3], ARGV[4], 'BYLEX', 'LIMIT', '0', '1') > 0
 
 local evicted, unjudged = 0, 0
 if not has_offsets then
   if action ~= 'prepare' then
-    return { 0, 0, 0 }
+    return { 0, 0, 0, 0 }
   end
 elseif not stored[COUNT] then
-  evicted = string.find(field('maxmemory_policy'), '^volatile%-') and count or 0
+  evicted = string.find(policy, '^volatile%-') and count or 0
 elseif (stored[STOP] or 0) > 0 then
   evicted = stored[STOP]
 elseif stored[RUN_ID] == run_id and count >= stored[COUNT] then
@@ -42,4 +43,4 @@ local is_outdated = stored[STOP] ~= stop or (stop == 0 and (stored[RUN_ID] ~= ru
 if is_outdated and action ~= 'read' then
   redis.call('ZADD', KEYS[1], run_id, RUN_ID, count, COUNT, stop, STOP)
 end
-return { evicted, unjudged, is_outdated and redis.acl_check_cmd('ZADD', KEYS[1], '0', '') and 1 or 0 }
+return { evicted, unjudged, is_outdated and redis.acl_check_cmd('ZADD', KEYS[1], '0', '') and 1 or 0, 0 }

@@ -5,6 +5,9 @@
 //! rises. A group without offsets, another `run_id` and a lower count set a new baseline. Offsets without a
 //! baseline count from zero, if the server's policy can evict their keys.
 //!
+//! Redis Cloud forbids INFO in a script, so the client reads the count, and another process may store a newer
+//! one meanwhile. A lower count is therefore believed only if it was read after the stored one had been seen.
+//!
 //! Invariant: the stop is stored by the first process that sees it, and only an operator lifts it.
 //!
 //! The stored format consists of three members of the script counter's set: `run_id GROUP`,
@@ -19,6 +22,7 @@ use redis::Cmd;
 
 use super::OwnKeys;
 use super::connection::{CallError, Connection, refused};
+use super::server::ServerInfo;
 
 /// This variant also runs on a server that refuses writes, as when its disk is full.
 const READ: &str = concat!("#!lua flags=no-writes\n", include_str!("evictions.lua"));
@@ -96,15 +100,31 @@ impl EvictionGuard {
         script: &str,
         action: &str,
     ) -> Result<Comparison, CallError> {
-        let (evicted, unjudged, needs_storing) = connection.call(&self.command(script, action)).await?;
-        Ok(Comparison { evicted, unjudged, needs_storing })
+        let mut seen_count = 0;
+        loop {
+            let info = ServerInfo::read(connection).await.map_err(CallError::Unanswered)?;
+            let command = self.command(script, action, &info, seen_count);
+
+            match connection.call::<(u64, u64, bool, u64)>(&command).await? {
+                (evicted, unjudged, needs_storing, 0) => {
+                    return Ok(Comparison { evicted, unjudged, needs_storing });
+                }
+                (.., higher_count) => seen_count = higher_count,
+            }
+        }
     }
 
-    fn command(&self, script: &str, action: &str) -> Cmd {
+    fn command(&self, script: &str, action: &str, info: &ServerInfo, seen_count: u64) -> Cmd {
         let offsets = partition_keys(&self.group);
         let mut eval = redis::cmd("EVAL");
         eval.arg(script).arg(self.keys.len()).arg(&self.keys).arg(action).arg(&self.group);
         eval.arg(format!("[{}", offsets.start)).arg(format!("({}", offsets.end));
+
+        let text = |name: &str| info.get(name).unwrap_or_default();
+        eval.arg(text("run_id"))
+            .arg(info.number("evicted_keys"))
+            .arg(text("maxmemory_policy"))
+            .arg(seen_count);
         eval
     }
 

@@ -1,5 +1,8 @@
 //! A server whose memory is limited or full.
 
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
+
 use super::{RedisPipeline, wait_for_log};
 use crate::harness::TIMEOUT;
 
@@ -101,6 +104,26 @@ async fn a_restart_or_a_lower_count_sets_a_new_baseline() {
     pipeline.expect("run --until-end", false, &["Redis has evicted at least 1 of its keys"]).await;
     pipeline.redis.restart();
     pipeline.expect("run --until-end", false, &["Redis has evicted at least 1 of its keys"]).await;
+}
+
+/// Redis Cloud forbids that command in a script.
+#[tokio::test(flavor = "multi_thread")]
+async fn no_script_calls_info() {
+    let pipeline = expiring_pipeline("redis_no_info").await;
+    let mut monitor = TcpStream::connect(("127.0.0.1", pipeline.redis.port())).unwrap();
+    monitor.write_all(b"MONITOR\r\n").unwrap();
+    let mut lines = BufReader::new(monitor).lines().map(Result::unwrap);
+    assert_eq!(lines.next().unwrap(), "+OK");
+
+    pipeline.produce("home", 0..3).await;
+    pipeline.expect("run --until-end", true, &[]).await;
+    assert_eq!(pipeline.views("home"), 3);
+
+    pipeline.redis.execute(&["ECHO", "the end"]);
+    let lines = lines.take_while(|line| !line.ends_with(r#""ECHO" "the end""#));
+    let commands = Vec::from_iter(lines.filter_map(|line| Some(line.split_once(" lua] ")?.1.to_uppercase())));
+    assert!(commands.iter().any(|command| command.contains("EVICTED_KEYS")), "{commands:?}");
+    assert!(!commands.iter().any(|command| command.starts_with(r#""INFO""#)), "{commands:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
