@@ -117,7 +117,9 @@ pub mod store {
     pub use crate::model::store::budget::{
         ConnectionBudget, ConnectionDemand, ConnectionGroup, ConnectionLimit, ServerCapacity, SessionSharing,
     };
-    pub use crate::model::store::built_in::{BuiltInStore, apply_settings, group_identities, note_epochs};
+    pub use crate::model::store::built_in::{
+        BuiltInStore, StoredTimes, apply_settings, group_identities, note_epochs,
+    };
     pub use crate::model::store::cluster_id::is_same_cluster;
     pub use crate::model::store::leader_epochs::{EpochChange, LeaderEpochs};
     pub use crate::model::store::operator_rules::{

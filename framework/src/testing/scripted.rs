@@ -206,6 +206,10 @@ impl<S: Store> Store for ScriptedStore<S> {
         Ok(tx)
     }
 
+    async fn note_first_rows(&self, tx: &mut S::Tx, places: &[TopicPartition]) -> Result<(), Failure> {
+        self.inner.note_first_rows(tx, places).await
+    }
+
     async fn advance(&self, tx: &mut S::Tx, steps: &[Step]) -> Result<Vec<bool>, Failure> {
         self.script.pass(BeforeOrAfterCall::Before, ProtocolCall::Advance).await;
         let matched = self.inner.advance(tx, steps).await?;

@@ -12,6 +12,7 @@ use crate::harness::{Sqlite, TIMEOUT, TestDatabase, TestPipeline, on_all};
 on_all!(
     #[ignore = "slow"]
     one_command_accepts_the_gaps_of_all_partitions,
+    a_first_load_counts_from_the_first_row_of_each_partition,
 );
 
 const STOP: &str = "a tombstone may have been purged";
@@ -116,15 +117,14 @@ async fn a_recent_record_before_the_gap_shows_that_nothing_was_purged() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_negative_retention_means_that_no_tombstone_is_purged() {
-    let options = format!("{DELETES}kafka.properties.'client.id' = 'redpanda'");
-    let mut pipeline = started::<Sqlite>(1, "compact", &options, 27).await;
+    let mut pipeline = started::<Sqlite>(1, "compact", DELETES, 27).await;
     set_complete_until(&pipeline, Some(27)).await;
     leave_gap(&pipeline, 0).await;
     pipeline.kafka.produce(&pipeline.topic, [row(0, 5, 0)]).await;
 
     // Kafka itself accepts no negative value.
     let network = Network::in_front_of(pipeline.kafka.bootstrap());
-    network.replace_setting("redpanda", "86400000", "-0000001");
+    network.replace_setting("oncesink", "86400000", "-0000001");
     pipeline.brokers = network.bootstrap();
 
     pipeline.run_until_end().await;
@@ -184,4 +184,65 @@ async fn reloading_the_table_removes_the_row_of_a_tombstone_that_kafka_has_purge
     pipeline.cli(&format!("reset {} --to earliest --reason reload", pipeline.topic)).await.assert_success();
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.texts("SELECT concat(id) FROM t").await, ["5"]);
+}
+
+/// Returns a sink whose first load has written the row 0 of partition 0, and is stopped in both partitions.
+async fn first_load<P: TestDatabase>() -> TestPipeline<P> {
+    let mut pipeline = TestPipeline::<P>::create("first_load", 2).await;
+    pipeline.kafka.replace_topic_config(&pipeline.topic, &[("cleanup.policy", "compact")]).await;
+    pipeline.schema.execute("CREATE TABLE t (id integer PRIMARY KEY, n integer)").await;
+    pipeline.sink_lines = DELETES.to_owned();
+
+    let bad = |partition| row(partition, 9, 99).value("no json");
+    pipeline.kafka.produce(&pipeline.topic, [row(0, 0, 99), bad(0), bad(1), row(1, 1, 99)]).await;
+    pipeline.cli("run --until-end").await.assert_failure(4, "not JSON");
+    pipeline
+}
+
+async fn skip_bad_records_before_gaps<P: TestDatabase>(pipeline: &TestPipeline<P>) {
+    for (partition, offset) in [(0, 1), (1, 0)] {
+        leave_gap(pipeline, partition).await;
+        pipeline.kafka.produce(&pipeline.topic, [row(partition, 5 + partition, 99)]).await;
+        let skip = format!("skip {}/{partition} --expect {offset} --reason known", pipeline.topic);
+        pipeline.cli(&skip).await.assert_success();
+    }
+}
+
+async fn a_first_load_counts_from_the_first_row_of_each_partition<P: TestDatabase>() {
+    let pipeline = first_load::<P>().await;
+    let backdate = "UPDATE oncesink_events SET at = '2020-01-01 00:00:00' WHERE kind = 'first_row'";
+    pipeline.schema.execute_as_root(backdate).await;
+    skip_bad_records_before_gaps(&pipeline).await;
+
+    // Partition 1 has written nothing that a tombstone could delete.
+    for advice in ["A longer delete.retention.ms", "With on_expired"] {
+        pipeline.cli("run --until-end").await.assert_failure(4, advice);
+    }
+    assert_eq!(pipeline.schema.texts("SELECT concat(id) FROM t ORDER BY id").await, ["0", "1", "6"]);
+
+    follow_status(&pipeline).await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count("t").await, 4);
+    assert_eq!(pipeline.schema.count("oncesink_events WHERE kind = 'first_row'").await, 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_first_load_that_continues_in_time_passes_its_gaps() {
+    let pipeline = first_load::<Sqlite>().await;
+    skip_bad_records_before_gaps(&pipeline).await;
+
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count("t").await, 4);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_lasting_answer_lets_a_stopped_load_continue() {
+    let mut pipeline = first_load::<Sqlite>().await;
+    pipeline.schema.execute("UPDATE oncesink_events SET at = '2020-01-01 00:00:00'").await;
+    skip_bad_records_before_gaps(&pipeline).await;
+    pipeline.cli("run --until-end").await.assert_failure(4, r#"on_expired = \"earliest\""#);
+
+    pipeline.sink_lines += "on_expired = 'earliest'";
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count("t").await, 4);
 }

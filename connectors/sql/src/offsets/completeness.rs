@@ -33,28 +33,6 @@ pub async fn note_complete(store: &impl SqlStore, marks: &[Mark]) -> Result<(), 
     store.finish(transaction).await
 }
 
-/// See [`oncesink_engine::internal::store::BuiltInStore::completeness`].
-pub async fn completeness<S: SqlStore>(
-    store: &S,
-    place: &TopicPartition,
-) -> Result<Option<(i64, Option<i64>)>, Failure> {
-    let mut transaction = store.begin_read().await?;
-    let mut rows = Vec::new();
-    if has_completeness_table(&mut transaction).await? {
-        let query = format!(
-            "SELECT c.until_ms, {} FROM @completeness@ AS c
-             JOIN @offsets@ AS o ON o.consumer_group = c.consumer_group AND o.topic = c.topic
-             WHERE c.consumer_group = $1 AND c.topic = $2 AND o.partition_id = $3 AND c.until_ms IS NOT NULL",
-            (S::Transaction::DIALECT.milliseconds)("o.record_timestamp")
-        );
-        let values = [store.group().into(), (&*place.topic).into(), place.partition.into()];
-        rows = transaction.fetch(&query, &values).await?;
-    }
-    store.finish(transaction).await?;
-
-    rows.first().map(|row| Ok((row.int(0)?, row.maybe_int(1)?))).transpose()
-}
-
 /// See [`oncesink_engine::internal::store::BuiltInStore::accept_gap`].
 pub async fn accept_gap(store: &impl SqlStore, place: &TopicPartition, reason: &str) -> Result<(), Failure> {
     let mut transaction = store.begin_write().await?;
@@ -79,7 +57,7 @@ pub(super) async fn clear_completeness<S: SqlStore>(
 
 /// Returns whether the schema version has the completeness table. The result is not cached, because `migrate`
 /// may run while a sink is running.
-async fn has_completeness_table<T: SqlTransaction>(transaction: &mut T) -> Result<bool, Failure> {
+pub(super) async fn has_completeness_table<T: SqlTransaction>(transaction: &mut T) -> Result<bool, Failure> {
     let names = transaction.names();
     let query = format!("SELECT version FROM @migrations@ WHERE {} AND version = $2", T::DIALECT.same_table);
     let found = transaction.fetch(&query, &[names.table.as_str().into(), COMPLETENESS_SINCE.into()]).await?;

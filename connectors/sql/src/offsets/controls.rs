@@ -4,14 +4,13 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use oncesink_engine::internal::names;
 use oncesink_engine::internal::store::LeaderEpochs;
 use oncesink_engine::internal::store::controls::{
     DeadLetterRangeSource, EventFilter, OperatorControls, StoredEvent,
 };
 use oncesink_engine::internal::store::copies::OriginalOffsets;
 use oncesink_engine::internal::store::events::EventKind;
-use oncesink_engine::internal::store::halts::HaltKind;
+use oncesink_engine::internal::store::halts::{HaltKind, describe_accepted_gaps};
 use oncesink_engine::internal::store::pauses::{PauseScope, Pauses};
 use oncesink_engine::internal::unknown_fields::RecentField;
 use oncesink_engine::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
@@ -99,11 +98,9 @@ impl<S: SqlStore> OperatorControls for SqlOperatorControls<'_, S> {
             if let Err(CommandError::Failed(failure)) = operator::resume(self.0, &place, Some(reason)).await {
                 return Err(failure);
             }
-            accepted.push(place.to_string());
+            accepted.push(place);
         }
-
-        let places = names::list(accepted.iter().map(String::as_str));
-        Ok((!accepted.is_empty()).then(|| format!("the gaps in {places} may hide deletes")))
+        Ok(describe_accepted_gaps(&accepted))
     }
 
     async fn move_to_copy(

@@ -69,6 +69,12 @@ impl EventQuery {
         self
     }
 
+    /// Limits the query to the events that apply to a topic or to one of its partitions.
+    pub(super) fn topic(mut self, topic: &str) -> Self {
+        self.filter.places.push((topic.to_owned(), None));
+        self
+    }
+
     /// Limits the query to the events that apply to a partition.
     pub(super) fn partition(mut self, place: &TopicPartition) -> Self {
         self.filter.places.push((place.topic.to_string(), Some(place.partition)));
@@ -268,10 +274,23 @@ pub(crate) async fn write_event_with_rows<S: SqlStore>(
     place: &TopicPartition,
     event: &Event,
 ) -> Result<(), Failure> {
+    write_moves_with_rows(store, tx, event, &[OffsetMove { place: place.clone(), old: None, new: None }])
+        .await
+}
+
+/// Like [`write_moves`], in the transaction that writes a sink's rows.
+pub(super) async fn write_moves_with_rows<S: SqlStore>(
+    store: &S,
+    tx: &mut S::Tx,
+    event: &Event,
+    moves: &[OffsetMove],
+) -> Result<(), Failure> {
     let reason = event.reason();
-    let moves = [OffsetMove { place: place.clone(), old: None, new: None }];
-    let (statement, values) = insert(store.who(), store.group(), event.kind().name(), &reason, &moves);
-    S::execute(tx, &statement, &values).await.map(drop)
+    for moves in moves.chunks(CHUNK) {
+        let (statement, values) = insert(store.who(), store.group(), event.kind().name(), &reason, moves);
+        S::execute(tx, &statement, &values).await?;
+    }
+    Ok(())
 }
 
 /// Writes an event for each partition moved.

@@ -13,6 +13,7 @@ pub use statement::{Dialect, OwnTableNames, QueryParameter, ResultRow, ResultVal
 
 mod completeness;
 mod events;
+mod first_rows;
 pub(crate) mod history;
 mod initial_rows;
 pub(crate) mod keys;
@@ -43,13 +44,14 @@ pub mod optional_table;
 mod methods;
 mod shared_methods;
 
-pub use self::completeness::{accept_gap, completeness, note_complete};
+pub use self::completeness::{accept_gap, note_complete};
 pub use self::controls::SqlOperatorControls;
 pub use self::copies::has_rows_at_reused_offsets;
 pub use self::dead_letters::SqlDeadLetterStore;
 use self::events::recent_events;
 pub use self::events::record;
 pub(crate) use self::events::{EventQuery, write_event_with_rows};
+pub use self::first_rows::{note_first_rows, stored_times};
 pub use self::migrate::{apply, interrupted_adoption, migration_text, pending, present, versions};
 pub use self::operator::{reset, resume, skip, take_over};
 pub use self::partition_state::{forward, let_go, note_epochs, note_state};

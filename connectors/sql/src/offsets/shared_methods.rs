@@ -34,6 +34,14 @@ macro_rules! with_shared_methods {
                     Some(Box::new($crate::internal::offsets::inbox::SqlInbox(self)))
                 }
 
+                async fn note_first_rows(
+                    &self,
+                    tx: &mut Self::Tx,
+                    places: &[engine::TopicPartition],
+                ) -> Result<(), engine::Failure> {
+                    $crate::internal::offsets::note_first_rows(self, tx, places).await
+                }
+
                 async fn rows(
                     &self,
                     places: &[engine::TopicPartition],
@@ -102,11 +110,11 @@ macro_rules! with_shared_methods {
                     $crate::internal::offsets::group_identities(self).await
                 }
 
-                async fn completeness(
+                async fn stored_times(
                     &self,
                     place: &engine::TopicPartition,
-                ) -> Result<Option<(i64, Option<i64>)>, engine::Failure> {
-                    $crate::internal::offsets::completeness(self, place).await
+                ) -> Result<engine::internal::store::StoredTimes, engine::Failure> {
+                    $crate::internal::offsets::stored_times(self, place).await
                 }
 
                 async fn accept_gap(&self, place: &engine::TopicPartition, reason: &str) -> Result<(), engine::Failure> {

@@ -6,6 +6,7 @@ mod kept_expiry;
 mod memory;
 mod missing_rows;
 mod overtaken;
+mod purged_tombstones;
 mod restarts;
 mod sentinel;
 

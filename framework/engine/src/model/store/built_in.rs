@@ -1,6 +1,8 @@
 //! The abilities that only the stores that come with oncesink have. Each function here also works with a
 //! custom store, which lacks them.
 
+use std::collections::BTreeMap;
+
 use async_trait::async_trait;
 
 use super::other_groups::OtherGroups;
@@ -8,6 +10,18 @@ use super::{Row, Store, StoredIdentity};
 use crate::model::error::Failure;
 use crate::model::record::TopicPartition;
 use crate::model::settings::SinkSettings;
+
+/// The stored times that show whether a partition can have missed a tombstone, in milliseconds since 1970.
+#[derive(Clone, Debug, Default)]
+pub struct StoredTimes {
+    /// The time until which the topic is complete.
+    pub complete_until: Option<i64>,
+    /// If that is unknown, the time at which each partition has written its first row. A reset and an accepted
+    /// gap clear these times for the whole topic.
+    pub first_rows: BTreeMap<i32, i64>,
+    /// The timestamp of the last record that was written from the partition.
+    pub last_record: Option<i64>,
+}
 
 /// The methods that a built-in store has in addition to those of [`Store`].
 #[async_trait]
@@ -48,15 +62,14 @@ pub trait BuiltInStore: Send + Sync {
     /// Does the work of [`note_epoch`](Store::note_epoch) for many rows at once.
     async fn note_epochs(&self, epochs: &[(Row, i32)]) -> Result<(), Failure>;
 
-    /// Returns the time until which the topic of a partition is complete, and the timestamp of the last record
-    /// that was written from the partition. Returns `None` if the store has no such time.
-    async fn completeness(&self, place: &TopicPartition) -> Result<Option<(i64, Option<i64>)>, Failure> {
+    /// Returns the times of a partition and its topic, as far as the store has them.
+    async fn stored_times(&self, place: &TopicPartition) -> Result<StoredTimes, Failure> {
         let _ = place;
-        Ok(None)
+        Ok(StoredTimes::default())
     }
 
-    /// Records that a gap in a partition was accepted, and clears the time until which its topic is complete.
-    /// No gap stops the topic until it has caught up.
+    /// Records that a gap in a partition was accepted, and clears the [times](StoredTimes) of its topic. No gap
+    /// stops the topic until it has caught up.
     async fn accept_gap(&self, place: &TopicPartition, reason: &str) -> Result<(), Failure> {
         let _ = (place, reason);
         Ok(())

@@ -5,7 +5,9 @@
 //! they must not be reworded.
 
 use super::{Refusal, StoredState};
+use crate::model::record::TopicPartition;
 use crate::util::manual::TROUBLESHOOTING;
+use crate::util::names;
 
 /// The prefix of the reason for a pause that `bad_records_max` caused.
 pub const TOO_MANY_BAD_RECORDS: &str = "bad_records_max is reached";
@@ -34,6 +36,14 @@ pub const IF_RENAMED: &str = "If the sink or its table was renamed, or a table w
 pub const SKIP_EXPIRED: &str = "To continue at the oldest record, which gives up the deleted ones";
 /// The purpose and the cost of `resume --accept-damage` for gaps. It is not stored.
 pub const ACCEPT_GAPS: &str = "To accept all such gaps, which can leave deleted rows in the target";
+
+/// Says what `resume --accept-damage` has accepted, unless no partition had stopped at a gap.
+pub fn describe_accepted_gaps(places: &[TopicPartition]) -> Option<String> {
+    let places = Vec::from_iter(places.iter().map(ToString::to_string));
+    let list = names::list(places.iter().map(String::as_str));
+    (!places.is_empty()).then(|| format!("the gaps in {list} may hide deletes"))
+}
+
 /// The purpose and the cost of `reset --to stored` for the records that another program has read.
 pub const WRITE_OVERTAKEN: &str =
     "To write those records in all partitions of the topic, which repeats any that the target has";

@@ -245,6 +245,14 @@ pub trait Store: Send + Sync + 'static {
     /// Returns whether each step matched. The steps are sorted by partition.
     async fn advance(&self, tx: &mut Self::Tx, steps: &[Step]) -> Result<Vec<bool>, Failure>;
 
+    /// Stores the current time for each of these partitions that has written no record since its start or its
+    /// last reset. It precedes [`advance`](Store::advance).
+    #[doc(hidden)]
+    async fn note_first_rows(&self, tx: &mut Self::Tx, places: &[TopicPartition]) -> Result<(), Failure> {
+        let _ = (tx, places);
+        Ok(())
+    }
+
     /// Saves bad records as dead letters, in the transaction that moves the offset past them. `letters` is in
     /// batch order and is never empty.
     ///

@@ -233,6 +233,10 @@ forward_store!(impl<S> for BoxingStore<S> {
         self.store.advance(tx.get_mut(), steps).await
     }
 
+    async fn note_first_rows(&self, tx: &mut ErasedHandle, places: &[TopicPartition]) -> Result<(), Failure> {
+        self.store.note_first_rows(tx.get_mut(), places).await
+    }
+
     async fn dead_letters(&self, tx: &mut ErasedHandle, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {
         self.store.dead_letters(tx.get_mut(), letters).await
     }
@@ -289,6 +293,10 @@ forward_store!(impl for ErasedStore {
 
     async fn advance(&self, tx: &mut ErasedHandle, steps: &[Step]) -> Result<Vec<bool>, Failure> {
         self.store.advance(tx, steps).await
+    }
+
+    async fn note_first_rows(&self, tx: &mut ErasedHandle, places: &[TopicPartition]) -> Result<(), Failure> {
+        self.store.note_first_rows(tx, places).await
     }
 
     async fn dead_letters(&self, tx: &mut ErasedHandle, letters: &[DeadLetter<'_>]) -> Result<(), Failure> {

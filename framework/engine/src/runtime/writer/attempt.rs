@@ -179,6 +179,10 @@ impl WriteAttempt {
             Some(inbox) => self.write_without_duplicates(&inbox, &sink, session).await,
         };
 
+        if let (Some(guard), TransactionOutcome::Committed(..)) = (&self.gaps, &outcome) {
+            guard.note_committed(&self.steps);
+        }
+
         let connection = reusable_session.map(|session| SinkConnection { session, sink });
         EndedAttempt { attempt: self, connection, outcome }
     }

@@ -4,8 +4,12 @@
 //! An unread tombstone has arrived after the time until which its topic is complete, and after the last record
 //! before it. If either time is recent, a gap can thus only have had superseded records and transaction markers.
 //!
-//! Invariant: a batch without a gap costs no request, and an answer serves many batches. A partition stops only
-//! for times that the store has just returned.
+//! During a first load, the topic has not been complete yet. A tombstone then matters only if the partition has
+//! written its key. Kafka still had that record, so it had not begun to count. The time of the partition's first
+//! row therefore takes the place of the first time.
+//!
+//! Invariant: only a gap or the first batch of a claim costs a request, and an answer serves many batches. A
+//! partition stops only for times that the store has just returned.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -16,11 +20,13 @@ use crate::clients::kafka::{Monitor, MonitorError, TopicCleanup};
 use crate::model::batch::Part;
 use crate::model::error::{Class, Failure};
 use crate::model::position::Interval;
+use crate::model::record::TopicPartition;
 use crate::model::settings::OnExpired;
-use crate::model::store::Store;
-use crate::model::store::built_in::BuiltInStore;
+use crate::model::store::built_in::{BuiltInStore, StoredTimes};
 use crate::model::store::halts::PURGED_GAP;
+use crate::model::store::{Fence, Step, Store};
 use crate::model::tables::needs_operator;
+use crate::runtime::erased::OpenSink;
 use crate::util::manual::RELOADING_A_TABLE;
 use crate::util::partition_log::log_partition;
 
@@ -30,6 +36,10 @@ const REMEMBERED_MS: i64 = 60_000;
 /// How old the times of a running sink without lag can be. `complete_until` is written only every few seconds.
 const RUNNING_AGE_MAX_MS: i64 = 60_000;
 
+/// In a topic that only compacts, no record expires, so this option has no other effect.
+const ACCEPT_ALWAYS: &str =
+    ". With on_expired = \"earliest\", such a gap is only logged, and deleted rows can stay in the target";
+
 /// What the writers of a sink know about its topics with gaps.
 #[derive(Debug)]
 pub struct GapGuard {
@@ -37,6 +47,8 @@ pub struct GapGuard {
     on_expired: OnExpired,
     started_at: i64,
     topics: Mutex<HashMap<Arc<str>, KnownTopic>>,
+    /// The claim under which each partition is known to have written a record.
+    written: Mutex<HashMap<TopicPartition, Fence>>,
 }
 
 /// All times are milliseconds since 1970.
@@ -88,11 +100,29 @@ impl WriteAttempt {
         }
         Ok(())
     }
+
+    /// Returns the partitions that delete, and whose first row may be in this batch.
+    pub(super) fn partitions_that_may_be_unwritten(&self, sink: &dyn OpenSink) -> Vec<TopicPartition> {
+        let Some(guard) = &self.gaps else { return Vec::new() };
+        let written = guard.written();
+
+        let may_be_first = |step: &&Step| {
+            step.end.timestamp.is_some()
+                && written.get(&step.place) != Some(&step.fence)
+                && sink.facts().deletes(&step.place.topic)
+        };
+        self.steps.iter().filter(may_be_first).map(|step| step.place.clone()).collect()
+    }
 }
 
 impl GapGuard {
     pub(crate) fn new(monitor: Monitor, on_expired: OnExpired) -> Self {
-        Self { monitor, on_expired, started_at: now(), topics: Mutex::default() }
+        Self { monitor, on_expired, started_at: now(), topics: Mutex::default(), written: Mutex::default() }
+    }
+
+    pub(super) fn note_committed(&self, steps: &[Step]) {
+        let with_records = steps.iter().filter(|step| step.end.timestamp.is_some());
+        self.written().extend(with_records.map(|step| (step.place.clone(), step.fence)));
     }
 
     async fn topic(&self, name: &Arc<str>) -> Result<KnownTopic, Failure> {
@@ -143,7 +173,8 @@ impl GapGuard {
             to - 1
         );
         if self.on_expired == OnExpired::Stop {
-            return Ok(Some(reason));
+            let lasting = if also_deletes { "" } else { ACCEPT_ALWAYS };
+            return Ok(Some(format!("{reason}. A longer delete.retention.ms prevents this{lasting}")));
         }
 
         store.accept_gap(place, &reason).await?;
@@ -171,23 +202,24 @@ impl GapGuard {
             return Ok(None);
         }
 
-        let completeness = match store.completeness(place).await {
+        let StoredTimes { complete_until, first_rows, last_record } = match store.stored_times(place).await {
             // The role may lack the privilege, in which case no time is written either.
             Err(failure) if failure.sql_state.as_deref().is_some_and(|state| needs_operator(Some(state))) => {
-                None
+                StoredTimes::default()
             }
             answer => answer.map_err(|failure| failure.with_class(Class::Transient))?,
         };
-        let is_harmless_until = match completeness {
-            Some((complete_until, last_written)) if may_be_old(Some(complete_until)) => {
-                let mut gaps = gaps.into_iter();
-                let purged = gaps.find(|gap| may_be_old(gap.previous_timestamp.or(last_written)));
-                return Ok(purged.map(|gap| gap.offsets));
-            }
-            Some((complete_until, _)) => complete_until.saturating_add(age_max),
+
+        let first_row = last_record.and(first_rows.get(&place.partition).copied());
+        if complete_until.or(first_row).is_some_and(|time| may_be_old(Some(time))) {
+            let purged = gaps.into_iter().find(|gap| may_be_old(gap.previous_timestamp.or(last_record)));
+            return Ok(purged.map(|gap| gap.offsets));
+        }
+
+        let is_harmless_until = match complete_until.or(first_rows.into_values().min()) {
+            Some(earliest) => earliest.saturating_add(age_max),
             None => began + age_max.clamp(1000, REMEMBERED_MS),
         };
-
         if let Some(known) = self.topics().get_mut(&place.topic) {
             known.is_harmless_until = is_harmless_until;
         }
@@ -196,6 +228,10 @@ impl GapGuard {
 
     fn topics(&self) -> MutexGuard<'_, HashMap<Arc<str>, KnownTopic>> {
         self.topics.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn written(&self) -> MutexGuard<'_, HashMap<TopicPartition, Fence>> {
+        self.written.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -234,7 +234,7 @@ impl WriteAttempt {
         event_ids: &[EventIdEntry],
         took: &mut PhaseDurations,
     ) -> Result<Vec<TopicCounts>, Abort> {
-        self.advance_offsets(tx, took).await?;
+        self.advance_offsets(sink, tx, took).await?;
         let written = self.write_rows(sink, tx, event_ids, took).await?;
         self.run_guard(tx, took).await?;
         self.check_counts(&written)
@@ -242,9 +242,20 @@ impl WriteAttempt {
     }
 
     /// Advances the stored offset of every partition in the batch, which also locks their offset rows.
-    async fn advance_offsets(&self, tx: &mut ErasedHandle, took: &mut PhaseDurations) -> Result<(), Abort> {
+    async fn advance_offsets(
+        &self,
+        sink: &dyn OpenSink,
+        tx: &mut ErasedHandle,
+        took: &mut PhaseDurations,
+    ) -> Result<(), Abort> {
         let began = Instant::now();
-        let advancing = self.store.advance(tx, &self.steps);
+        let maybe_first = self.partitions_that_may_be_unwritten(sink);
+        let advancing = async {
+            if !maybe_first.is_empty() {
+                self.store.note_first_rows(tx, &maybe_first).await?;
+            }
+            self.store.advance(tx, &self.steps).await
+        };
         let result = self.call(STORING_OFFSETS, advancing).await.map_err(Abort::AbandonSession)?;
         took.advance = began.elapsed();
 

@@ -19,6 +19,7 @@ use crate::model::store::controls::{
 };
 use crate::model::store::copies::OriginalOffsets;
 use crate::model::store::events::EventKind;
+use crate::model::store::halts::describe_accepted_gaps;
 use crate::model::store::leader_epochs::LeaderEpochs;
 use crate::model::store::operator_rules::{CommandError, OffsetMove, ResetRequest};
 use crate::model::store::pauses::{PAUSED, PauseScope, PausedRowReason, Pauses, RESUMED, stored_reason};
@@ -177,7 +178,11 @@ impl OperatorControls for GroupEntries {
     }
 
     async fn accept_damage(&self, reason: &str) -> Result<Option<String>, Failure> {
-        let Some(damage) = self.access.accept_damage().await? else { return Ok(None) };
+        // A damaged target refuses every other request, so its gaps need a second command.
+        let Some(damage) = self.access.accept_damage().await? else {
+            return Ok(describe_accepted_gaps(&self.accept_gaps(reason).await?));
+        };
+
         let (place, reason) = (PauseScope::Sink.stored(), format!("{damage}: {reason}"));
         let event = EventRow {
             place,

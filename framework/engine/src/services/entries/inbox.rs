@@ -11,14 +11,13 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use super::change::Change;
-use super::stored::{self, EventIdOrigin, PartitionEntry, TopicEntry};
+use super::stored::{self, EventIdOrigin, TopicEntry};
 use super::{EntryTarget, EntryTx, GroupEntries, PAGE, keys};
 use crate::model::error::Failure;
 use crate::model::inbox::{EventIdEntry, EventIdPathStore, SeenIds, StoredEventIds};
 use crate::model::record::TopicPartition;
 use crate::model::store::events::EventKind;
 use crate::model::store::pauses::PauseScope;
-use crate::model::store::{Mark, StoredState};
 
 /// The number of ids in one expiry entry.
 const IDS_PER_LIST: usize = 100;
@@ -78,41 +77,6 @@ impl Change {
 }
 
 impl GroupEntries {
-    /// Stores the times until which topics are complete. Only the expiry of event ids uses them, so nothing
-    /// is written for a group that has never had `dedupe`.
-    pub(super) async fn note_complete(&self, marks: &[Mark]) -> Result<(), Failure> {
-        if EventIdPathStore::recorded(self).await?.is_none() {
-            return Ok(());
-        }
-        let mut change = self.change();
-        for mark in marks {
-            let key = self.keys.topic(&mark.topic);
-            // A reset changes the topic's entry, so it is read before the offsets. Without a reset,
-            // offsets only grow.
-            while let Some(topic) = change.read::<TopicEntry>(&key).await? {
-                if self.has_reached(mark).await? {
-                    change.put(key.clone(), &TopicEntry { complete_until: Some(mark.time), ..topic })?;
-                }
-                if change.commit().await? {
-                    break;
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Stuck and refused partitions do not count, because their offsets may belong to another log.
-    async fn has_reached(&self, mark: &Mark) -> Result<bool, Failure> {
-        let keys = Vec::from_iter(mark.places().map(|place| self.keys.partition(&place)));
-        let entries = self.read_many::<PartitionEntry>(&keys).await?;
-        Ok(mark.is_reached(|partition| {
-            let entry = entries.get(usize::try_from(partition).ok()?)?.as_ref()?;
-            let is_same_log = mark.is_of(entry.topic_id.as_deref(), entry.cluster_id.as_deref());
-            (is_same_log && !entry.has_state(StoredState::Stuck) && !entry.has_state(StoredState::Refused))
-                .then_some(entry.offset)
-        }))
-    }
-
     async fn delete_expired_ids(&self, topics: &[&str], window: Duration, most: u64) -> Result<u64, Failure> {
         let keys = Vec::from_iter(topics.iter().map(|topic| self.keys.topic(topic)));
         let topics = self.read_many::<TopicEntry>(&keys).await?;

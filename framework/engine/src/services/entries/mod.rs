@@ -3,6 +3,7 @@
 //! [`crate::entries`] describes what users see of it.
 
 mod change;
+mod completeness;
 mod controls;
 mod dead_letters;
 mod events;

@@ -115,7 +115,8 @@ impl GroupEntries {
             };
             guards.apply(&mut moves)?;
 
-            (topic.id, topic.complete_until) = (unless_empty(&reset.topic.id), None);
+            topic.id = unless_empty(&reset.topic.id);
+            topic.clear_times();
             topic.resets += 1;
             change.put(key.clone(), &topic)?;
             if count.is_none() {
@@ -235,7 +236,9 @@ impl Change {
             self.load_partitions(std::slice::from_ref(place)).await?;
             self.put_partition(place, entry)?;
         }
-        self.put(key, &TopicEntry { id: unless_empty(&reset.topic.id), complete_until: None, ..topic })?;
+        let mut retired = TopicEntry { id: unless_empty(&reset.topic.id), ..topic };
+        retired.clear_times();
+        self.put(key, &retired)?;
 
         let (reason, removals) = original.removals(reset);
         self.add_events(EventKind::Reset.name(), &reason, &removals).await?;

@@ -15,7 +15,7 @@ use crate::model::inbox::SeenIds;
 use crate::model::position::StartPolicy;
 use crate::model::record::TopicPartition;
 use crate::model::sink::Statements;
-use crate::model::store::built_in::BuiltInStore;
+use crate::model::store::built_in::{BuiltInStore, StoredTimes};
 use crate::model::store::operator_rules::OffsetMove;
 use crate::model::store::other_groups::OtherGroups;
 use crate::model::store::{
@@ -278,6 +278,14 @@ impl<T: EntryTarget> BuiltInStore for EntryStore<T> {
 
     async fn group_identities(&self) -> Result<Vec<StoredIdentity>, Failure> {
         self.stored_identities(&self.entries.stored_partitions(None).await?).await
+    }
+
+    async fn stored_times(&self, place: &TopicPartition) -> Result<StoredTimes, Failure> {
+        self.entries.stored_times(place).await
+    }
+
+    async fn accept_gap(&self, place: &TopicPartition, reason: &str) -> Result<(), Failure> {
+        self.entries.accept_gap(place, reason).await
     }
 
     async fn note_epochs(&self, epochs: &[(Row, i32)]) -> Result<(), Failure> {

@@ -22,11 +22,20 @@ pub(super) struct TopicEntry {
     pub(super) id: Option<String>,
     /// Every partition below this count has been given an entry.
     pub(super) partitions: i32,
-    /// The time up to which all records are written. It is kept only for sinks with `dedupe`.
+    /// The time up to which all records are written.
     pub(super) complete_until: Option<i64>,
+    /// The time of the last reset or accepted gap. The times of earlier first rows do not count.
+    pub(super) cleared_at: Option<i64>,
     /// The number of resets. It makes every reset change this entry, so that a completeness time cannot be
     /// stored for offsets that were read before the reset.
     pub(super) resets: u64,
+}
+
+impl TopicEntry {
+    /// Forgets until when the topic is complete, and when its partitions wrote their first rows.
+    pub(super) fn clear_times(&mut self) {
+        (self.complete_until, self.cleared_at) = (None, Some(now()));
+    }
 }
 
 /// The offset, owner and state of a partition, like a row of `kafka_offsets`.
@@ -41,6 +50,8 @@ pub(super) struct PartitionEntry {
     pub(super) sink: Option<String>,
     pub(super) leader_epoch: Option<i32>,
     pub(super) record_timestamp: Option<i64>,
+    /// When the first record since the start or the last reset was written.
+    pub(super) first_row_at: Option<i64>,
     pub(super) owner: Option<String>,
     pub(super) state: Option<String>,
     pub(super) state_reason: Option<String>,

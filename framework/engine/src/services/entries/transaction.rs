@@ -6,7 +6,7 @@
 use std::ops::{Deref, DerefMut};
 
 use super::change::Change;
-use super::stored::PartitionEntry;
+use super::stored::{self, PartitionEntry};
 use super::{CommitOutcome, EntryTarget};
 use crate::model::error::{CommitFailure, Failure};
 use crate::model::store::Step;
@@ -73,6 +73,9 @@ impl Change {
             matched.push(entry.is_some());
             if let Some(mut entry) = entry {
                 (entry.offset, entry.leader_epoch) = (step.interval.to, step.end.leader_epoch);
+                if entry.record_timestamp.is_none() {
+                    entry.first_row_at = step.end.timestamp.map(|_| stored::now());
+                }
                 entry.record_timestamp = step.end.timestamp.or(entry.record_timestamp);
                 entry.touch();
                 self.put_partition(&step.place, &entry)?;

@@ -89,6 +89,8 @@ event_kinds! {
     DedupePaths = "dedupe_paths", Bookkeeping;
     /// The records of a topic began to find their rows in a table by certain keys.
     TableKeys = "table_keys", Bookkeeping;
+    /// A partition of a sink that deletes wrote its first record since its start or its last reset.
+    FirstRow = "first_row", Bookkeeping;
     /// A field for which a table had no column occurred for the first time.
     NewField = "new_field", Bookkeeping;
     /// A partition could not be claimed, so its row could not record the reason.
