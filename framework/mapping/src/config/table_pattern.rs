@@ -61,15 +61,6 @@ impl TablePattern {
         self.field_paths().any(|path| matches!(path, FieldPath::Record(Path::Value(_))))
     }
 
-    /// Returns the field paths that have the same value in all records of one table.
-    pub(crate) fn fixed_paths(&self) -> impl Iterator<Item = &FieldPath> {
-        self.template.parts().filter_map(|part| {
-            let mut fields = part.iter().filter_map(NamePiece::field);
-            let (path, filters) = fields.next()?;
-            (filters.is_empty() && fields.next().is_none()).then_some(path)
-        })
-    }
-
     /// Replaces the content of `name` with the name that a record gives. The inner error says why it gives
     /// none.
     #[inline]
@@ -212,18 +203,6 @@ mod tests {
         ] {
             let name = pattern(own, &others).name_of(table, true);
             assert_eq!(name.map(|name| name.display()).as_deref(), expected, "{own} {table}");
-        }
-    }
-
-    #[test]
-    fn a_field_is_fixed_only_if_no_two_values_share_a_table() {
-        for (own, expected) in [
-            ("ev_${key.a}", vec!["key.a"]),
-            ("t_${key.a}.ev_${key.b}", vec!["key.a", "key.b"]),
-            ("ev_${key.a|lower}", vec![]),
-            ("ev_${key.a}_${key.b}", vec![]),
-        ] {
-            assert_eq!(Vec::from_iter(pattern(own, &[]).fixed_paths().map(ToString::to_string)), expected);
         }
     }
 }

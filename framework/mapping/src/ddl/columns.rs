@@ -20,6 +20,7 @@ use crate::decode::json;
 use crate::dialect::mode::Mode;
 use crate::dialect::types::ColumnType;
 use crate::map::flatten::RowFlattener;
+use crate::map::key_fields::SOURCE_TABLE;
 use crate::map::projection::Projection;
 use crate::table::column::Column;
 use crate::value::{EpochUnit, ValueInterpretation};
@@ -219,14 +220,9 @@ impl<'s> ColumnTypeEvidence<'s> {
         if section.mode == Mode::Insert || !section.key.is_empty() {
             return Ok(section.key.iter().map(|name| section.naming.column_name(name)).collect());
         }
-        let key: Vec<String> = self
-            .fields(&self.keys)
-            .into_iter()
-            .map(|(name, _)| name)
-            .filter(|name| is_name(name) && !self.section.ignores_key_field(name))
-            .map(|name| self.section.naming.column_name(&name))
-            .take(COLUMNS_MAX)
-            .collect();
+
+        let fields = self.fields(&self.keys).into_iter();
+        let key = Vec::from_iter(fields.filter_map(|(name, _)| self.key_column(&name)).take(COLUMNS_MAX));
         if key.is_empty() {
             return Err(
                 "the record's key has no schema with fields; list the key columns, for instance key = \
@@ -235,6 +231,22 @@ impl<'s> ColumnTypeEvidence<'s> {
             );
         }
         Ok(key)
+    }
+
+    /// Returns the column for a field of the record key, unless that field does not identify a row.
+    fn key_column(&self, field: &str) -> Option<String> {
+        let section = self.section;
+        let is_for_shards = |options: &ColumnOptions| {
+            field == SOURCE_TABLE
+                && !section.lists_ignored_key_field(field)
+                && matches!(&options.from[..], [FieldPath::Record(Path::Key(path))] if *path == [field])
+        };
+
+        match section.columns.iter().find(|(_, options)| is_for_shards(&options.value)) {
+            Some((column, _)) => Some(section.naming.column_name(column)),
+            None => (is_name(field) && !section.ignores_key_field(field))
+                .then(|| section.naming.column_name(field)),
+        }
     }
 
     /// Returns the type of a column that has no field path in the configuration.

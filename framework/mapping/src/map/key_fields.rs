@@ -13,32 +13,73 @@ use crate::table::column::Table;
 use oncesink_engine::internal::path::Path;
 
 /// The field that Debezium's router adds to the key when it sends several source tables to one topic.
-const SOURCE_TABLE: &str = "__dbz__physicalTableIdentifier";
+pub(crate) const SOURCE_TABLE: &str = "__dbz__physicalTableIdentifier";
 
 impl TableMappingSection {
     /// Returns whether a top-level field of the record key is known not to distinguish rows.
     pub(crate) fn ignores_key_field(&self, field: &str) -> bool {
-        self.ignored_key_fields.iter().any(|path| *path == [field])
-            || (field == SOURCE_TABLE && self.takes_one_source_table())
+        self.lists_ignored_key_field(field) || (field == SOURCE_TABLE && self.takes_one_source_table())
     }
 
+    pub(crate) fn lists_ignored_key_field(&self, field: &str) -> bool {
+        self.ignored_key_fields.iter().any(|path| *path == [field])
+    }
+
+    /// Shards have tables of the same name, so a pattern must also tell their schemas apart.
     fn takes_one_source_table(&self) -> bool {
-        let in_name = self.table_pattern.iter().flat_map(|pattern| pattern.fixed_paths());
-        self.when.fixed_paths().chain(in_name).any(|place| match place {
-            FieldPath::Record(Path::Value(path)) => {
-                let is_table = |name: &str| matches!(name, "table" | "collection");
-                match path.as_slice() {
-                    [source, name] => source == "source" && is_table(name),
-                    [name] => {
-                        name.strip_prefix("__source_").or(name.strip_prefix("__")).is_some_and(is_table)
-                    }
-                    _ => false,
-                }
+        let in_condition = |part| self.when.fixed_paths().any(|path| SourcePart::at(path) == Some(part));
+        let is_fixed = |part| in_condition(part) || self.has_in_name(part);
+
+        in_condition(SourcePart::Table)
+            || is_fixed(SourcePart::Identifier)
+            || (is_fixed(SourcePart::Table) && is_fixed(SourcePart::Schema))
+    }
+
+    /// Returns whether records name their table by the table of their source.
+    pub(crate) fn is_named_by_source_table(&self) -> bool {
+        self.has_in_name(SourcePart::Table)
+    }
+
+    fn has_in_name(&self, part: SourcePart) -> bool {
+        let mut paths = self.table_pattern.iter().flat_map(|pattern| pattern.field_paths());
+        paths.any(|path| SourcePart::at(path) == Some(part))
+    }
+}
+
+/// A field of a change event that says where its row comes from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum SourcePart {
+    Schema,
+    Table,
+    /// The key field [`SOURCE_TABLE`], which has both.
+    Identifier,
+}
+
+impl SourcePart {
+    fn at(path: &FieldPath) -> Option<Self> {
+        // The flattening transform gives the fields of `source` one of these prefixes.
+        fn unprefixed(name: &str) -> Option<&str> {
+            name.strip_prefix("__source_").or(name.strip_prefix("__"))
+        }
+
+        let name = match path {
+            FieldPath::Record(Path::Key(path)) => {
+                return (*path == [SOURCE_TABLE]).then_some(Self::Identifier);
             }
-            FieldPath::Record(Path::Key(path)) => *path == [SOURCE_TABLE],
-            FieldPath::Record(Path::Header(name)) => name == "__table",
-            _ => false,
-        })
+            FieldPath::Record(Path::Value(path)) => match path.as_slice() {
+                [source, name] if source == "source" => name,
+                [name] => unprefixed(name)?,
+                _ => return None,
+            },
+            FieldPath::Record(Path::Header(name)) => unprefixed(name)?,
+            _ => return None,
+        };
+
+        match name {
+            "schema" => Some(Self::Schema),
+            "table" | "collection" => Some(Self::Table),
+            _ => None,
+        }
     }
 }
 

@@ -15,7 +15,7 @@ pub(crate) mod expression;
 pub(crate) mod flatten;
 mod flattened;
 pub(crate) mod key_advice;
-mod key_fields;
+pub(crate) mod key_fields;
 pub(crate) mod mapping;
 pub(crate) mod matcher;
 pub(crate) mod merge;

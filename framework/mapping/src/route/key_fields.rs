@@ -9,6 +9,7 @@ use crate::config::quoting::{extended_list, toml_key};
 use crate::decode::error::RecordError;
 use crate::decode::key::RecordKey;
 use crate::map::key_advice::MERGES_EQUAL_KEYS;
+use crate::map::key_fields::SOURCE_TABLE;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::{UnmappedFields, paths};
 use crate::route::step::{RecordResult, RowStep};
@@ -62,6 +63,10 @@ impl<T: Table> RowStep<'_, '_, T> {
         }
 
         let mut bad = mapping.unknown_field_error(record, &left, message(mapping, &left));
+        if mapping.section.is_named_by_source_table() && left.iter().all(|(name, _)| name == SOURCE_TABLE) {
+            // Every event of the topic has this field, so a policy that skips would drop them all.
+            bad.reason = Reason::Ambiguous;
+        }
         mapping.blame_replaced_key(&mut bad);
         Err(Box::new(bad))
     }
