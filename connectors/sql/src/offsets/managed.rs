@@ -80,8 +80,8 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
         table_owners::owners(self.0, configured).await
     }
 
-    async fn other_writer(&self, topic: &str, target: &str) -> Result<Option<String>, Failure> {
-        table_owners::other_writer(self.0, topic, target).await
+    async fn other_writers(&self, topic: &str, target: &str) -> Result<BTreeSet<String>, Failure> {
+        table_owners::other_writers(self.0, topic, target).await
     }
 
     async fn other_offsets(&self, topics: &BTreeSet<Arc<str>>) -> Result<Vec<OtherGroupOffset>, Failure> {

@@ -35,12 +35,12 @@ pub(super) async fn owners<S: SqlStore>(
     Ok(owners)
 }
 
-/// See [`Tables::other_writer`](oncesink_engine::tables::Tables::other_writer).
-pub(super) async fn other_writer<S: SqlStore>(
+/// See [`Tables::other_writers`](oncesink_engine::tables::Tables::other_writers).
+pub(super) async fn other_writers<S: SqlStore>(
     store: &S,
     topic: &str,
     target: &str,
-) -> Result<Option<String>, Failure> {
+) -> Result<BTreeSet<String>, Failure> {
     let mut transaction = store.begin_read().await?;
     let configured = [(topic.to_owned(), target.to_owned())];
     let (_, others) = offsets_of_shared_topics::<S>(store.group(), &mut transaction, &configured).await?;
@@ -48,7 +48,7 @@ pub(super) async fn other_writer<S: SqlStore>(
     let has_target = |other: &GroupOffset| {
         other.sink.as_deref().and_then(StoredSinkName::parse).is_some_and(|sink| sink.has_table(target))
     };
-    Ok(others.into_iter().find(has_target).map(|other| other.group))
+    Ok(others.into_iter().filter(has_target).map(|other| other.group).collect())
 }
 
 /// See [`Tables::other_offsets`](oncesink_engine::tables::Tables::other_offsets).

@@ -113,11 +113,11 @@ pub trait Tables: Send + Sync {
         Ok(TableOwners::default())
     }
 
-    /// Returns another consumer group that has written this topic to this target.
+    /// Returns the other consumer groups that have offsets for this topic and this target.
     #[doc(hidden)]
-    async fn other_writer(&self, topic: &str, target: &str) -> Result<Option<String>, Failure> {
+    async fn other_writers(&self, topic: &str, target: &str) -> Result<BTreeSet<String>, Failure> {
         let _ = (topic, target);
-        Ok(None)
+        Ok(BTreeSet::new())
     }
 
     /// Returns the offsets above 0 that other consumer groups have in those of the `topics` in which this group

@@ -18,6 +18,7 @@ use super::{Database, TableSink, duplicates};
 use crate::config::TableSinkConfig;
 use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
+use crate::table::column::Table;
 
 impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
     fn never_commits(&self) -> bool {
@@ -39,11 +40,8 @@ impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
 
     fn can_duplicate(&self, topic: &str) -> bool {
         let mappings = self.mappings.all_of(topic).unwrap_or_default();
-        let will_double = |stand_in: &Mapping<D::Table>| {
-            stand_in.doubles() || stand_in.section.columns.values().any(|column| column.value.add)
-        };
         mappings.iter().any(|mapping| mapping.doubles() || mapping.may_double())
-            || self.mappings.stand_ins(topic).any(will_double)
+            || !self.doubling_patterns(topic).is_empty()
     }
 
     fn reload_need(&self, topic: &str) -> ReloadNeed {
@@ -73,6 +71,13 @@ impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
 
     fn has_table_pattern(&self, topic: &str) -> bool {
         self.mappings.has_table_pattern(topic)
+    }
+
+    fn doubling_patterns(&self, topic: &str) -> Vec<String> {
+        let will_double = |stand_in: &&Mapping<D::Table>| {
+            stand_in.doubles() || stand_in.section.columns.values().any(|column| column.value.add)
+        };
+        self.mappings.stand_ins(topic).filter(will_double).map(|stand_in| stand_in.table.display()).collect()
     }
 
     fn named_tables(&self, records: &[Record<'_>]) -> Vec<NamedTable> {

@@ -105,6 +105,12 @@ pub trait SinkFacts: Send + Sync {
         false
     }
 
+    /// Returns those of a topic's patterns in whose tables a record has its effect twice if it is written twice.
+    fn doubling_patterns(&self, topic: &str) -> Vec<String> {
+        let _ = topic;
+        Vec::new()
+    }
+
     /// Returns the tables that these records name, and that are not open.
     fn named_tables(&self, records: &[Record<'_>]) -> Vec<NamedTable> {
         let _ = records;

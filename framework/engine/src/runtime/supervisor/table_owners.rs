@@ -16,8 +16,10 @@ use crate::clients::kafka::Monitor;
 use crate::config::SinkConfig;
 use crate::model::error::{Failure, SinkError};
 use crate::model::members::with_members;
+use crate::model::record::TopicPartition;
 use crate::model::sink::SinkFacts;
 use crate::model::store::Store;
+use crate::model::store::built_in::stored_identities;
 use crate::model::tables::{GroupTargetTable, TableOwners, target_tables};
 use crate::model::topics::Topics;
 use crate::runtime::erased::{ErasedStore, OpenSink};
@@ -50,15 +52,14 @@ impl TableFilledByOtherGroup {
              {REBUILDING}"
         )
     }
+}
 
-    fn shared_message(&self, sink: &str) -> String {
-        let Self { topic, table, other_group, .. } = self;
-        format!(
-            "consumer group {other_group:?} also writes topic {topic} into {table}, so rows would be written \
-             twice. Use that group instead. If the two groups write different rows on purpose, set \
-             sinks.{sink}.into_rows = \"accept\", which duplicates any row that both write"
-        )
-    }
+fn shared_message(sink: &str, other_group: &str, topic: &str, table: &str) -> String {
+    format!(
+        "sinks.{sink}: consumer group {other_group:?} also writes topic {topic} into {table}, so rows would be \
+         written twice. Use that group instead. If the two groups write different rows on purpose, set \
+         sinks.{sink}.into_rows = \"accept\", which duplicates any row that both write"
+    )
 }
 
 /// Refuses a start that would lose or duplicate rows because of another group. `targets` has the target of
@@ -90,7 +91,48 @@ pub(super) async fn refuse_conflicts(
             && (conflict.is_ahead || is_running.await)
             && would_duplicate(store, sink, &conflict.topic).await?
         {
-            return Err(Failure::configuration(format!("sinks.{name}: {}", conflict.shared_message(name))));
+            let TableFilledByOtherGroup { topic, table, other_group, .. } = &conflict;
+            return Err(Failure::configuration(shared_message(name, other_group, topic, table)));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses the first start of a pattern that a running group writes too. A filled table would not join it, but
+/// both groups would reach each new table while it is still empty.
+pub(super) async fn refuse_shared_patterns(
+    settings: &SinkConfig,
+    store: &ErasedStore,
+    monitor: &Monitor,
+    sink: &dyn SinkFacts,
+    partitions: &BTreeMap<Arc<str>, i32>,
+) -> Result<(), Failure> {
+    let Some(tables) = store.tables().filter(|_| !settings.into_rows) else { return Ok(()) };
+
+    for (topic, count) in partitions {
+        let patterns = sink.doubling_patterns(topic);
+        if patterns.is_empty() || !sink.members(topic).is_empty() {
+            continue;
+        }
+
+        // A reset may have stored offsets before the first start.
+        let places =
+            Vec::from_iter((0..*count).map(|partition| TopicPartition::new(topic.clone(), partition)));
+        if stored_identities(store, &places).await?.iter().any(|row| row.record_timestamp.is_some()) {
+            continue;
+        }
+
+        for pattern in patterns {
+            for group in tables.other_writers(topic, &pattern).await? {
+                if monitor.members(&group).await.is_ok_and(|members| members > 0) {
+                    return Err(Failure::configuration(shared_message(
+                        &settings.name,
+                        &group,
+                        topic,
+                        &pattern,
+                    )));
+                }
+            }
         }
     }
     Ok(())

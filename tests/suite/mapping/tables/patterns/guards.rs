@@ -22,6 +22,8 @@ on_all!(
     changed_key_holds_only_its_table,
     #[slow_on(postgres, mysql)]
     table_of_another_group_does_not_join,
+    #[slow_on(mysql, sqlite)]
+    second_group_is_refused_while_the_first_runs,
 );
 
 async fn filled_table_joins_only_where_a_first_start_would_accept_it<H: TestDatabase>() {
@@ -39,6 +41,26 @@ async fn filled_table_joins_only_where_a_first_start_would_accept_it<H: TestData
     pipeline.sink_lines += "\ninto_rows = 'accept'";
     pipeline.run_until_end().await;
     assert_eq!((ids(&pipeline, "ev_b").await, members(&pipeline).await), ("2 9".into(), "ev_a ev_b".into()));
+}
+
+async fn second_group_is_refused_while_the_first_runs<H: TestDatabase>() {
+    let pipeline = with_tables::<H>(1, BY_TYPE, &["ev_a"]).await;
+    send(&pipeline, [event(0, "a", 1)]).await;
+    let _first = pipeline.run();
+    wait_until_consumed(&pipeline, 1).await;
+
+    let upsert =
+        "table = { table = 'ev_${value.type}', mode = 'upsert', key_from = 'value', delete = 'none' }";
+    let accepted = format!("{BY_TYPE}\ninto_rows = 'accept'");
+    for (nth, (lines, expected_code)) in [(BY_TYPE, 3), (upsert, 0), (&accepted, 0)].into_iter().enumerate() {
+        let config = pipeline.config().replace(BY_TYPE, &format!("{lines}\nstart = 'latest'"));
+        let config = config.replace("group = \"", &format!("group = \"second{nth}-"));
+        let second = pipeline.command(&["run", "--until-end"]).file("oncesink.toml", &config).start();
+
+        let (code, output) = (second.wait_exit(TIMEOUT).await, second.text());
+        assert_eq!(code, expected_code, "{output}");
+        assert_eq!(output.contains("so rows would be written twice"), code != 0, "{output}");
+    }
 }
 
 async fn list_becomes_a_pattern_and_back<H: TestDatabase>() {

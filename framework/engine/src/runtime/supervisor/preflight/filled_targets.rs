@@ -154,7 +154,7 @@ async fn refuse_other_writer<S: Store>(
     target: &str,
 ) -> Result<(), Failure> {
     let Some(tables) = store.tables() else { return Ok(()) };
-    let Some(other) = tables.other_writer(topic, target).await? else { return Ok(()) };
+    let Some(other) = tables.other_writers(topic, target).await?.pop_first() else { return Ok(()) };
     let (name, group) = (&settings.name, &settings.group);
     Err(Failure::configuration(format!(
         "sinks.{name}: consumer group {other:?} already writes topic {topic} to the target {target:?}, so group \

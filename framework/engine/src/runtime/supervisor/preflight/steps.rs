@@ -15,7 +15,7 @@ use crate::runtime::supervisor::handover::TakeoverOffsets;
 use crate::runtime::supervisor::start_decision::Decision;
 use crate::runtime::supervisor::starts;
 use crate::runtime::supervisor::startup_line::{DeliveryGuarantee, TopicIdSupport};
-use crate::runtime::supervisor::table_owners::refuse_conflicts;
+use crate::runtime::supervisor::table_owners::{refuse_conflicts, refuse_shared_patterns};
 
 /// What the brokers report about themselves and the sink's topics.
 pub(super) struct ClusterFacts {
@@ -256,6 +256,10 @@ impl StartupChecks<'_> {
         retry.database(refuse_filled).await?;
 
         if let Some(sink) = sink.as_deref() {
+            retry
+                .database(|| refuse_shared_patterns(settings, store, monitor, sink.facts(), partitions))
+                .await?;
+
             let refuse = || refuse_conflicts(settings, store, monitor, sink, tables, is_real_start);
             retry.database(refuse).await?;
         }
