@@ -31,6 +31,7 @@ pub enum Mysql {}
 
 #[async_trait]
 impl Database for Mysql {
+    const HIDES_TABLES: bool = true;
     const TABLE_FACTORY: TableFactory<Table> = catalog::declared::TABLE_FACTORY;
     type Tx = Tx;
     type Table = Table;

@@ -1,12 +1,16 @@
 //! Looks up the tables that records name.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use oncesink_sql::internal::sink::FoundTable;
 use oncesink_sql::plan::TableName;
-use sqlx::{AssertSqlSafe, Row};
+use sqlx::{AssertSqlSafe, Executor, Row};
 
-use crate::store::Tx;
+use crate::error_numbers::{
+    ER_BAD_DB_ERROR, ER_DBACCESS_DENIED_ERROR, ER_NO_SUCH_TABLE, ER_TABLEACCESS_DENIED_ERROR,
+};
+use crate::quote;
+use crate::store::{Tx, classify};
 
 /// The number of names in one query.
 const NAMES_MAX: usize = 1000;
@@ -37,9 +41,41 @@ pub(crate) async fn find_tables(tx: &mut Tx, names: &[TableName]) -> Result<Vec<
         let too_long = (!exists && file_name_length(&name.table) > FILE_NAME_MAX)
             .then_some("is too long for the name of its file");
         let forbidden = internal.or(is_folded.then_some(FoundTable::FOLDED)).or(too_long);
-        FoundTable { forbidden, name, exists }
+        FoundTable { forbidden, name, exists, may_be_hidden: false }
     });
-    Ok(found.collect())
+    let mut found = Vec::from_iter(found);
+
+    mark_hidden_tables(tx, &mut found).await?;
+    Ok(found)
+}
+
+/// `information_schema` lists only the tables on which the account has a privilege.
+async fn mark_hidden_tables(tx: &mut Tx, found: &mut [FoundTable]) -> Result<(), sqlx::Error> {
+    let mut hides_tables = HashMap::new();
+    for FoundTable { name, may_be_hidden, .. } in
+        found.iter_mut().filter(|found| !found.exists && found.forbidden.is_none())
+    {
+        let Some(schema) = &name.schema else { continue };
+
+        // No grant names this table, so one answer shows a privilege on the whole database.
+        if !hides_tables.contains_key(schema) {
+            hides_tables.insert(schema.clone(), may_exist(tx, schema, "oncesink: no such table").await?);
+        }
+        *may_be_hidden = hides_tables[schema] && may_exist(tx, schema, &name.table).await?;
+    }
+    Ok(())
+}
+
+/// The server checks the privilege first, so it says that a table is missing only to those who may read it.
+async fn may_exist(tx: &mut Tx, schema: &str, table: &str) -> Result<bool, sqlx::Error> {
+    let sql = format!("SELECT 1 FROM {}.{} LIMIT 0", quote::identifier(schema), quote::identifier(table));
+    let Err(error) = tx.sql().execute(AssertSqlSafe(sql)).await else { return Ok(true) };
+
+    match classify::number(&error) {
+        Some(ER_TABLEACCESS_DENIED_ERROR | ER_DBACCESS_DENIED_ERROR) => Ok(true),
+        Some(ER_NO_SUCH_TABLE | ER_BAD_DB_ERROR) => Ok(false),
+        _ => Err(error),
+    }
 }
 
 /// The bytes that a file system allows in a name, without the extension `.ibd`.

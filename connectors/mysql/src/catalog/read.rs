@@ -207,10 +207,7 @@ fn undefined(table: &Table, account: &str, error: sqlx::Error) -> SinkError {
 /// Returns whether an error is about a missing privilege.
 fn is_denied(error: &sqlx::Error) -> bool {
     const DENIED: [u16; 2] = [ER_TABLEACCESS_DENIED_ERROR, ER_COLUMNACCESS_DENIED_ERROR];
-    let number = |error: &dyn sqlx::error::DatabaseError| {
-        error.try_downcast_ref::<sqlx::mysql::MySqlDatabaseError>().map(|error| error.number())
-    };
-    matches!(error, sqlx::Error::Database(error) if number(&**error).is_some_and(|number| DENIED.contains(&number)))
+    crate::store::classify::number(error).is_some_and(|number| DENIED.contains(&number))
 }
 
 /// Quotes an account for a GRANT statement.

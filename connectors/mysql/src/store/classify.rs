@@ -19,7 +19,7 @@ use super::ignored::IgnoredError;
 use crate::error_numbers::*;
 
 /// Returns the error number if the error came from the server.
-pub(super) fn number(error: &sqlx::Error) -> Option<u16> {
+pub(crate) fn number(error: &sqlx::Error) -> Option<u16> {
     match error {
         sqlx::Error::Database(error) => {
             error.try_downcast_ref::<MySqlDatabaseError>().map(MySqlDatabaseError::number)

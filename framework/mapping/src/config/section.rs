@@ -256,6 +256,12 @@ impl TableMappingSection {
         self.delete == Some(TombstoneAction::Tombstone) || self.deletes_by_value()
     }
 
+    /// Returns whether a record that writes no row can still change the table, so that it must not be passed
+    /// while the table may exist.
+    pub(crate) fn can_remove_rows(&self) -> bool {
+        self.deletes() || self.has_deleting_records()
+    }
+
     /// Returns whether `delete = "row:..."` is set, so that each tombstone becomes a row.
     pub(crate) fn writes_tombstones(&self) -> bool {
         self.soft.is_some() && self.delete == Some(TombstoneAction::None)

@@ -28,6 +28,8 @@ pub(crate) struct TablePattern {
 pub(crate) enum TableObstacle {
     /// It has never been a member, and does not exist. The text says why the sink has not created it.
     Missing(Option<String>),
+    /// It has never been a member, and the account cannot know whether it has rows that a record deletes.
+    Hidden,
     /// It is a member, and no longer exists.
     Dropped,
     /// It exists, but cannot be written until this problem is solved.

@@ -171,6 +171,11 @@ impl<T: Table> Mapping<T> {
                 Err(error) => error,
             },
             Some(TableObstacle::Missing(why)) => missing(describe_missing_table(&table, why.as_deref())),
+            Some(TableObstacle::Hidden) => missing(format!(
+                "table {table} does not exist, or is not visible to this user. Grant the privileges on it or on its \
+                 database. If it is missing, {} prints the statement that creates it",
+                command_hints::command("check --ddl")
+            )),
             Some(TableObstacle::Dropped) => unusable(describe_dropped_table(&table, input.record.topic())),
             Some(TableObstacle::Unsuitable(why)) => {
                 unusable(format!("table {table} cannot be written: {why}"))

@@ -45,6 +45,8 @@ pub struct FoundTable {
     /// The name that the table has or would have. It has a schema if the name in messages has one.
     pub name: TableName,
     pub exists: bool,
+    /// Whether the account cannot see the table, and cannot know that it is missing either.
+    pub may_be_hidden: bool,
     /// What the table is if no record may name it, as in `is a partition`.
     pub forbidden: Option<&'static str>,
 }
@@ -69,6 +71,9 @@ pub trait Database: Send + Sync + 'static {
     /// The database's SQL, which is that of its table factory.
     #[doc(hidden)]
     const DIALECT: &'static SqlDialect = Self::TABLE_FACTORY.dialect;
+    /// Whether the catalog leaves out the tables on which the account has no privilege.
+    #[doc(hidden)]
+    const HIDES_TABLES: bool = false;
     /// Builds the descriptions of tables that have not been created yet.
     const TABLE_FACTORY: TableFactory<Self::Table>;
     /// The transaction that covers both rows and offsets.

@@ -63,6 +63,7 @@ impl<D: Database, C> TableSink<D, C> {
                     }
                 }
                 None if request.membership.in_use.contains_key(&table) => Some(TableObstacle::Dropped),
+                None if found.may_be_hidden && section.can_remove_rows() => Some(TableObstacle::Hidden),
                 None if !section.creates => Some(TableObstacle::Missing(None)),
                 None => request.uncreated.get(&table).map(|why| TableObstacle::Missing(Some(why.clone()))),
             };
@@ -207,7 +208,7 @@ impl<D: Database, C> TableSink<D, C> {
                     format!("its records wait, because it cannot be written: {why}")
                 }
                 TableObstacle::Forbidden(what) => format!("its records are bad, because it {what}"),
-                TableObstacle::Missing(_) => return None,
+                TableObstacle::Missing(_) | TableObstacle::Hidden => return None,
             };
             Some(Diagnostic::warning("unusable_table", message).about(table))
         };

@@ -1,7 +1,7 @@
 //! A delete reaches only the table that it names.
 
 use super::*;
-use crate::harness::{Sqlite, on_all};
+use crate::harness::{Mysql, Sqlite, on_all};
 
 on_all!(
     #[slow_on(mysql)]
@@ -25,6 +25,29 @@ async fn tombstone_deletes_only_from_its_table<H: TestDatabase>() {
     send(&pipeline, [delete("later")]).await;
     wait_until_consumed(&pipeline, 5).await;
     assert_eq!(ids(&pipeline, "ev_later").await, "2");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_delete_waits_for_the_grant_of_a_hidden_table_on_mysql() {
+    let lines = "table = { table = 'ev_${header.kind}', mode = 'upsert', delete = 'tombstone' }";
+    let mut pipeline = with_tables::<Mysql>(1, lines, &["ev_a"]).await;
+    pipeline.schema.execute("INSERT INTO ev_a (id) VALUES (1), (2)").await;
+    let delete = |kind: &str| Record::to(0).key("1").header("kind", Some(kind.as_bytes()));
+    send(&pipeline, [delete("a"), delete("never")]).await;
+
+    let database = &pipeline.schema.database;
+    let (url, account) = database.unprivileged_account().await;
+    let others = "SELECT concat(table_name) FROM information_schema.tables
+                  WHERE table_schema = DATABASE() AND table_name <> 'ev_a'";
+    for table in pipeline.schema.texts(others).await {
+        database.execute_as_root(&format!("GRANT ALL ON `{table}` TO {account}")).await;
+    }
+    pipeline.url = url;
+    assert_waits(&pipeline, 0, "or is not visible to this user").await;
+
+    database.execute_as_root(&format!("GRANT ALL ON {}.* TO {account}", database.name())).await;
+    pipeline.run_until_end().await;
+    assert_eq!(ids(&pipeline, "ev_a").await, "2");
 }
 
 #[tokio::test(flavor = "multi_thread")]
