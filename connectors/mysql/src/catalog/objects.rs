@@ -147,18 +147,72 @@ impl Grants {
         let is_global =
             self.has_line("GRANT", privilege, "*.*") && !self.has_line("REVOKE", privilege, &database);
 
-        is_global || self.has_line("GRANT", privilege, &database)
+        is_global
+            || self.has_line("GRANT", privilege, &database)
+            || self.covers_by_wildcard(privilege, &table.schema)
+    }
+
+    /// Of the grants that match a database, the server uses only the most specific one. It does not say which
+    /// that is, so each must have the privilege.
+    fn covers_by_wildcard(&self, privilege: &str, database: &str) -> bool {
+        let matches = |(_, scope): &(&str, &str)| {
+            let pattern = scope.strip_prefix('`').and_then(|rest| rest.split_once("`.* TO "));
+            pattern.is_some_and(|(pattern, _)| is_like(database, &pattern.replace("``", "`")))
+        };
+
+        let mut matching = self.lines("GRANT").filter(matches).peekable();
+        matching.peek().is_some() && matching.all(|(privileges, _)| lists(privileges, privilege))
     }
 
     /// Returns whether a line begins with this keyword, and covers a privilege on a scope.
     fn has_line(&self, keyword: &str, privilege: &str, scope: &str) -> bool {
-        let mut lines = self.0.iter().filter_map(|line| line.strip_prefix(keyword)?.split_once(" ON "));
-        lines.any(|(privileges, rest)| {
-            privileges
-                .trim_start()
-                .split(", ")
-                .any(|listed| listed == privilege || listed == "ALL PRIVILEGES")
-                && rest.replace("\\_", "_").starts_with(&format!("{scope} "))
+        self.lines(keyword).any(|(privileges, rest)| {
+            lists(privileges, privilege) && rest.replace("\\_", "_").starts_with(&format!("{scope} "))
         })
+    }
+
+    /// Returns the privileges of each line that begins with a keyword, and the rest from its scope on.
+    fn lines(&self, keyword: &str) -> impl Iterator<Item = (&str, &str)> {
+        self.0.iter().filter_map(move |line| line.strip_prefix(keyword)?.split_once(" ON "))
+    }
+}
+
+fn lists(privileges: &str, privilege: &str) -> bool {
+    privileges.trim_start().split(", ").any(|listed| listed == privilege || listed == "ALL PRIVILEGES")
+}
+
+/// Returns whether a name matches a pattern with the wildcards of LIKE.
+fn is_like(name: &str, pattern: &str) -> bool {
+    let (mut name_rest, mut pattern_rest) = (name.chars(), pattern.chars());
+    let matches_first = match pattern_rest.next() {
+        None => return name.is_empty(),
+        Some('%') => {
+            let mut starts = name.char_indices().map(|(at, _)| at).chain([name.len()]);
+            return starts.any(|at| is_like(&name[at..], pattern_rest.as_str()));
+        }
+        Some('_') => name_rest.next().is_some(),
+        Some('\\') => name_rest.next() == pattern_rest.next(),
+        literal => name_rest.next() == literal,
+    };
+    matches_first && is_like(name_rest.as_str(), pattern_rest.as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wildcard_counts_unless_another_matching_grant_lacks_the_privilege() {
+        for (scopes, expected) in [
+            (vec![r"ALL PRIVILEGES ON `shop\_%`"], true),
+            (vec!["SELECT, INSERT ON `sho__7`", "SELECT ON `other%`"], true),
+            (vec![r"ALL PRIVILEGES ON `shop\%`"], false),
+            (vec!["ALL PRIVILEGES ON `shop_`"], false),
+            (vec!["SELECT ON `shop%`"], false),
+            (vec!["ALL PRIVILEGES ON `%`", r"SELECT ON `shop\_7`"], false),
+        ] {
+            let grants = Grants(scopes.iter().map(|scope| format!("GRANT {scope}.* TO `app`@`%`")).collect());
+            assert_eq!(grants.covers_by_wildcard("INSERT", "shop_7"), expected, "{scopes:?}");
+        }
     }
 }
