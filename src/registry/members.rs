@@ -1,7 +1,10 @@
 //! Opens the tables of a sink's patterns for a command. No table becomes a member by this.
 
+use std::collections::BTreeSet;
+
 use oncesink::internal::members::{Membership, TableRequest, open_named_on};
-use oncesink::internal::tables::RecordedKeys;
+use oncesink::internal::store::StoredSinkName;
+use oncesink::internal::tables::{RecordedKeys, target_tables};
 use oncesink::{Failure, OperableStore, Sink};
 
 /// Reads what the sink has recorded about its tables, which is nothing before `migrate` has run.
@@ -14,6 +17,24 @@ pub(super) async fn membership<S: OperableStore>(store: &S) -> Result<Membership
         }
         membership => membership,
     }
+}
+
+/// Returns the tables that the sink has recorded, and those to which a partition has written since its last
+/// reset.
+pub(super) async fn used_tables<S: OperableStore>(
+    store: &S,
+    group: &str,
+) -> Result<BTreeSet<String>, Failure> {
+    // The check of oncesink's own tables reports what is wrong with them.
+    if store.verify().await.is_err_and(|failure| failure.class == oncesink::Class::Fatal) {
+        return Ok(BTreeSet::new());
+    }
+    let rows = store.status(group).await.map_err(|error| Failure::fatal(error.to_string()))?;
+
+    let written = rows.iter().filter(|row| row.record_timestamp.is_some());
+    let targets = written.filter_map(|row| StoredSinkName::parse(row.sink.as_deref()?));
+    let fixed = targets.flat_map(|stored| target_tables(stored.target)).map(str::to_owned);
+    Ok(membership(store).await?.in_use.into_keys().chain(fixed).collect())
 }
 
 /// Returns a sink with the members of its patterns. Their keys are not checked, because a reset can accept

@@ -14,7 +14,7 @@ use oncesink::store::Store;
 use oncesink::{Failure, OperableStore, Record, SinkError, Statements};
 
 use super::ConnectorRegistry;
-use super::members::membership;
+use super::members::{membership, used_tables};
 use crate::commands::init::create::TableCreator;
 use crate::exit::CliError;
 
@@ -29,8 +29,10 @@ where
 {
     let config = sink.sink_config().map_err(|error| Failure::configuration(error.to_string()))?;
     let store = D::Store::of(sink, &sink.group, &crate::commands::operator_name())?;
+    let used_tables = used_tables(&store, &sink.group).await?;
+
     let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
-    let plan = read_ddl_plan::<D>(config, topics, &mut tx).await;
+    let plan = read_ddl_plan::<D>(config, topics, used_tables, &mut tx).await;
     store.rollback(tx).await;
     plan
 }

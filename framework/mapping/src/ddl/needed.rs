@@ -5,7 +5,7 @@
 //! sink creates or adds by itself is left out.
 
 use std::any::Any;
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use oncesink_engine::internal::members::NamedTable;
@@ -113,6 +113,8 @@ pub(crate) struct PlannedTables<T> {
     pub(crate) vacancies: HashMap<TableName, TableName>,
     /// The copies that have rows.
     pub(crate) filled_copies: HashSet<TableName>,
+    /// The qualified names of the tables to which the sink has written.
+    pub(crate) used_tables: Arc<BTreeSet<String>>,
     /// The statements that create tables and add columns.
     additions: Vec<String>,
     /// The advice for each column that some value does not fit, by its qualified name.
@@ -157,6 +159,7 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
             tables: self.tables.clone(),
             vacancies: self.vacancies.clone(),
             filled_copies: self.filled_copies.clone(),
+            used_tables: Arc::clone(&self.used_tables),
             additions: self.additions.clone(),
             advice: self.advice.clone(),
             removed_problems: self.removed_problems.clone(),
@@ -255,6 +258,7 @@ impl<T: Table> PlannedTables<T> {
             tables: HashMap::new(),
             vacancies: HashMap::new(),
             filled_copies: HashSet::new(),
+            used_tables: Arc::default(),
             additions: Vec::new(),
             advice: BTreeMap::new(),
             removed_problems: HashSet::new(),
@@ -316,6 +320,11 @@ impl<T: Table> PlannedTables<T> {
         if self.requires_primary_key {
             sql = generated_key::with_primary_key(&sql, dialect);
         }
+
+        if self.used_tables.contains(&full_name.display()) {
+            return self.additions.push(for_dropped_table(full_name, &sql));
+        }
+
         self.additions.push(limits::refusal_comment(layout, Some(full_name), &[], dialect) + &sql);
         let table = (self.factory.table)(&layout.declared(full_name, dialect));
         self.tables.insert(name, Arc::new(table));
@@ -501,6 +510,17 @@ struct RejectedFields<'b> {
     reported: HashSet<(String, String)>,
     /// Those of the names whose objects would fill a column with the option `flatten`.
     flattened: HashSet<String>,
+}
+
+/// Returns the statement for a table that was in use as a comment, because the sink would continue in the empty
+/// table without a message.
+fn for_dropped_table(table: &TableName, sql: &str) -> String {
+    let warning = format!(
+        "Table {} was in use and is gone, or is no longer visible to this user. Restore it, or the access to it. \
+         This statement would create a table that lacks the rows before the stored offsets:",
+        table.display()
+    );
+    [warning.as_str()].into_iter().chain(sql.lines()).map(comment).collect()
 }
 
 fn id_of<T>(mapping: &Mapping<T>) -> MappingId {

@@ -1,6 +1,7 @@
 //! Reads the tables for which DDL is to be planned.
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink_engine::internal::members::{CREATED_MAX, NamedTable};
@@ -13,12 +14,15 @@ use crate::ddl::needed::{DdlPlan, PlannedTables, table_name};
 use crate::sink::Database;
 
 /// Reads the tables of these topics, some of which may be missing, and returns a plan without statements.
+/// `used_tables` has the tables to which the sink has written.
 pub async fn read_ddl_plan<D: Database>(
     config: ConfiguredTableMappings,
     topics: &[Arc<str>],
+    used_tables: BTreeSet<String>,
     tx: &mut D::Tx,
 ) -> Result<Box<dyn DdlPlan>, SinkError> {
     let mut plan = PlannedTables::new(D::TABLE_FACTORY, config, D::requires_primary_key(tx).await?);
+    plan.used_tables = Arc::new(used_tables);
 
     for topic in topics {
         for (heading, section) in plan.config.sections(topic) {

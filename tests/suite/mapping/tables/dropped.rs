@@ -6,6 +6,8 @@ use crate::harness::on_all;
 on_all!(
     #[slow_on(postgres, mysql)]
     dropped_table_is_recreated_only_after_a_reset,
+    #[slow_on(mysql)]
+    check_prints_a_dropped_table_only_as_a_comment,
     #[slow_on(postgres, mysql)]
     delete_applies_to_a_table_that_another_session_has_created
 );
@@ -50,4 +52,27 @@ async fn delete_applies_to_a_table_that_another_session_has_created<H: TestDatab
     pipeline.kafka.produce(&pipeline.topic, [tombstone(1)]).await;
     wait_until_consumed(&pipeline, 2).await;
     assert_eq!(rows(&pipeline, "made", "id").await, "2");
+}
+
+async fn check_prints_a_dropped_table_only_as_a_comment<H: TestDatabase>() {
+    for name in ["made", "ma${value.end}"] {
+        let mut pipeline = pipeline::<H>("").await;
+        pipeline.sink_lines = format!("table.table = '{name}'");
+        pipeline.schema.execute("CREATE TABLE made (id integer, \"end\" text)").await;
+        let record = || Record::to(0).value(r#"{"id":1,"end":"de"}"#);
+        pipeline.kafka.produce(&pipeline.topic, [record()]).await;
+        pipeline.run_until_end().await;
+
+        pipeline.schema.execute("DROP TABLE made").await;
+        pipeline.kafka.produce(&pipeline.topic, [record()]).await;
+        let script = pipeline.cli("check --ddl").await.assert_success();
+        assert!(script.contains("was in use and is gone") && script.contains("-- CREATE TABLE"), "{script}");
+        assert!(script.lines().all(|line| line.is_empty() || line.starts_with("--")), "{script}");
+
+        if name != "made" {
+            pipeline.cli(&format!("reset {} --to stored --reason r", pipeline.topic)).await.assert_success();
+            let script = pipeline.cli("check --ddl").await.assert_success();
+            assert!(script.contains("\nCREATE TABLE"), "{script}");
+        }
+    }
 }
