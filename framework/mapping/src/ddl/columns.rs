@@ -12,7 +12,7 @@ use oncesink_engine::internal::names;
 use super::sql::{NewColumn, TableLayout};
 use crate::config::TableMappingSection;
 use crate::config::naming::FieldNaming;
-use crate::config::{ColumnOptions, FieldPath, WriteMode};
+use crate::config::{ColumnOptions, FieldPath, KeyFrom, WriteMode};
 use crate::convert::options::ValueConversion;
 use crate::decode::debezium::DELETED;
 use crate::decode::document::JsonNode;
@@ -219,6 +219,14 @@ impl<'s> ColumnTypeEvidence<'s> {
         let section = &self.section;
         if section.mode == Mode::Insert || !section.key.is_empty() {
             return Ok(section.key.iter().map(|name| section.naming.column_name(name)).collect());
+        }
+
+        if section.key_from == Some(KeyFrom::Value) {
+            return Err(
+                "with key_from = \"value\", the record's key need not identify a row; list the key columns, for \
+                 instance key = [\"id\"]"
+                    .to_owned(),
+            );
         }
 
         let fields = self.fields(&self.keys).into_iter();

@@ -106,3 +106,25 @@ async fn view_is_refused_and_a_locked_table_is_altered_later<P: TestDatabaseServ
     wait_until_consumed(&pipeline, 1).await;
     assert_eq!(rows(&pipeline, "made", "id, more").await, "1|x");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_key_from_the_value_is_never_taken_from_the_record_key() {
+    const OPTIONS: &str = "mode = 'upsert', key_from = 'value', delete = 'none'";
+    let mut pipeline = pipeline::<crate::harness::Sqlite>(OPTIONS).await;
+    let order = |id: i32| {
+        let fields = [("customer", json!("int32")), ("id", json!("int32"))];
+        let key = envelope(&fields[..1], json!({ "customer": 7 }));
+        Record::to(0).key(key).value(envelope(&fields, json!({ "customer": 7, "id": id })))
+    };
+    pipeline.kafka.produce(&pipeline.topic, [order(1), order(2)]).await;
+
+    let script = assert_command_output(&pipeline, "check --ddl", 0, "list the key columns").await;
+    assert!(!script.contains("CREATE TABLE"), "{script}");
+
+    pipeline.sink_lines = section(&format!("{OPTIONS}, create = true"));
+    assert_command_output(&pipeline, "check", 3, "list the key columns").await;
+
+    pipeline.sink_lines = section(&format!("{OPTIONS}, create = true, key = ['id']"));
+    pipeline.run_until_end().await;
+    assert_eq!(rows(&pipeline, "made", "id").await, "1 2");
+}
