@@ -80,12 +80,18 @@ impl TopicCauses {
                 && begun.insert(record.partition())
                 && sample.has_certain_start(record.topic_partition());
 
-            let RecordJudgement::Bad { reason, problems } = judgement else {
+            let RecordJudgement::Bad { reason, mut problems } = judgement else {
                 found.has_written_record |= matches!(judgement, RecordJudgement::Written);
                 continue;
             };
             // A reader that sees the whole partition knows that such a tombstone has no row.
             if reason == Reason::LoneTombstone && (!is_waiting || sample.is_read_from_beginning(record)) {
+                continue;
+            }
+
+            // An event from before a rename would advise renaming the column back.
+            problems.retain(|problem| is_waiting || decision(problem) != Some(Decision::RenamedColumn));
+            if problems.is_empty() {
                 continue;
             }
 

@@ -1,5 +1,7 @@
 //! Quotes names and texts for a configuration file, or for an option that a message suggests.
 
+use serde_json::Value;
+
 use crate::decode::json;
 
 /// Quotes a text as a TOML string. TOML has the escapes of JSON, and also requires one for U+007F.
@@ -13,6 +15,20 @@ pub fn toml_key(name: &str) -> String {
         name.to_owned()
     } else {
         toml_string(name)
+    }
+}
+
+/// Writes a value of the configuration as TOML, on one line.
+pub(crate) fn toml_value(value: &Value) -> String {
+    match value {
+        Value::String(text) => toml_string(text),
+        Value::Array(elements) => format!("[{}]", Vec::from_iter(elements.iter().map(toml_value)).join(", ")),
+        Value::Object(members) => {
+            let members =
+                members.iter().map(|(name, value)| format!("{} = {}", toml_key(name), toml_value(value)));
+            format!("{{ {} }}", Vec::from_iter(members).join(", "))
+        }
+        scalar => scalar.to_string(),
     }
 }
 

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 use super::condition::{AcceptedValue, Condition, FoundField};
 use super::field_path::FieldPath;
+use super::quoting::toml_value;
 use crate::convert::csv_boolean;
 use crate::decode::csv::CsvFormat;
 use crate::decode::document::{Document, JsonNode};
@@ -21,7 +22,11 @@ use crate::value;
 /// A record filter: a list of field paths, each with a condition that its value must meet.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(try_from = "BTreeMap<String, Value>")]
-pub(crate) struct RecordFilter(Vec<(FieldPath, Condition)>);
+pub(crate) struct RecordFilter {
+    tests: Vec<(FieldPath, Condition)>,
+    /// The conditions as the configuration has them, for a message that rewrites one.
+    written: Vec<(FieldPath, Value)>,
+}
 
 /// The parts of a record that a filter can read.
 #[derive(Clone, Copy)]
@@ -86,7 +91,7 @@ impl TryFrom<BTreeMap<String, Value>> for RecordFilter {
     type Error = String;
 
     fn try_from(written: BTreeMap<String, Value>) -> Result<Self, String> {
-        let mut all = Vec::new();
+        let mut filter = Self::default();
         for (name, value) in written {
             let conditions = Condition::parse_all(&value).map_err(|why| format!("{name}: {why}"))?;
             let place = FieldPath::try_from(name)?;
@@ -95,24 +100,30 @@ impl TryFrom<BTreeMap<String, Value>> for RecordFilter {
                     "{place}: a condition selects records, not rows; use a field path in value, key or headers"
                 ));
             }
-            all.extend(conditions.into_iter().map(|condition| (place.clone(), condition)));
+            filter.tests.extend(conditions.into_iter().map(|condition| (place.clone(), condition)));
+            filter.written.push((place, value));
         }
-        Ok(Self(all))
+        Ok(filter)
     }
 }
 
 impl RecordFilter {
     /// Returns whether the filter has no conditions, and so matches every record.
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.tests.is_empty()
     }
 
     pub(crate) fn field_paths(&self) -> impl Iterator<Item = &FieldPath> {
-        self.0.iter().map(|(place, _)| place)
+        self.tests.iter().map(|(place, _)| place)
+    }
+
+    /// Returns each field path with its condition as TOML.
+    pub(crate) fn written(&self) -> impl Iterator<Item = (&FieldPath, String)> {
+        self.written.iter().map(|(place, condition)| (place, toml_value(condition)))
     }
 
     pub(crate) fn tests(&self) -> impl Iterator<Item = FieldTest<'_>> {
-        self.0.iter().map(|(path, condition)| FieldTest { path, condition })
+        self.tests.iter().map(|(path, condition)| FieldTest { path, condition })
     }
 
     /// Returns whether the filter reads the record's value or its schema, which a tombstone does not have.
@@ -122,7 +133,7 @@ impl RecordFilter {
 
     /// Returns the field paths that have a list of accepted values. Nothing is assumed about the others.
     fn listed_values(&self) -> impl Iterator<Item = (&FieldPath, &[AcceptedValue])> {
-        self.0.iter().filter_map(|(place, condition)| Some((place, condition.values()?)))
+        self.tests.iter().filter_map(|(place, condition)| Some((place, condition.values()?)))
     }
 
     /// Returns the field paths for which only one value is accepted.
@@ -132,12 +143,12 @@ impl RecordFilter {
 
     /// Returns the field paths that must be missing or null.
     pub(crate) fn absent_paths(&self) -> impl Iterator<Item = &FieldPath> {
-        self.0.iter().filter(|(_, test)| matches!(test, Condition::Exists(false))).map(|(place, _)| place)
+        self.tests.iter().filter(|(_, test)| matches!(test, Condition::Exists(false))).map(|(place, _)| place)
     }
 
     /// Turns this into a filter that deletes or skips records.
     pub(super) fn into_destructive(mut self) -> Self {
-        for (place, condition) in &mut self.0 {
+        for (place, condition) in &mut self.tests {
             let is_field = match place {
                 FieldPath::Record(Path::Value(path) | Path::Key(path)) => !path.is_empty(),
                 _ => matches!(place, FieldPath::Record(Path::Header(_))),
@@ -151,7 +162,7 @@ impl RecordFilter {
 
     /// Returns the *marks* of a filter that deletes or skips, which are the fields that only have to exist.
     pub(crate) fn marks(&self) -> impl Iterator<Item = &FieldPath> {
-        self.0.iter().filter(|(_, test)| matches!(test, Condition::IsSet)).map(|(place, _)| place)
+        self.tests.iter().filter(|(_, test)| matches!(test, Condition::IsSet)).map(|(place, _)| place)
     }
 
     /// Returns a mark of a matching record that may be a placeholder, with a description of its value.
@@ -161,7 +172,10 @@ impl RecordFilter {
 
     /// Returns a filter that has only the conditions on some field paths.
     pub(crate) fn only(&self, keeps: impl Fn(&FieldPath) -> bool) -> Self {
-        Self(self.0.iter().filter(|(place, _)| keeps(place)).cloned().collect())
+        Self {
+            tests: self.tests.iter().filter(|(place, _)| keeps(place)).cloned().collect(),
+            written: self.written.iter().filter(|(place, _)| keeps(place)).cloned().collect(),
+        }
     }
 
     /// Returns whether it is certain that no record can match both filters.
@@ -206,7 +220,7 @@ impl RecordFilter {
         is_ignored: impl Fn(&FieldPath) -> bool,
     ) -> Result<bool, RecordError> {
         let mut not_a_number = None;
-        for (place, condition) in &self.0 {
+        for (place, condition) in &self.tests {
             if is_ignored(place) {
                 continue;
             }

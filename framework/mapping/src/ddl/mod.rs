@@ -14,6 +14,7 @@ pub(crate) mod needed;
 mod new_columns;
 mod old_rows;
 mod promote;
+mod renamed_paths;
 mod sample;
 pub(crate) mod sql;
 pub(crate) mod survey;
@@ -279,10 +280,10 @@ impl<T: Table> TopicRoutes<T> {
                 let addition = CopyAddition::new(mapping, &[step.row()?], columns)?;
                 if !has_rows {
                     (Ok(addition.into_certain_columns()), None)
-                } else if addition.question().is_some() {
+                } else if addition.needs_decision() {
                     return None;
                 } else {
-                    let warning = addition.warning();
+                    let warning = Some(addition.warning());
                     (Ok(addition.into_certain_columns()), warning)
                 }
             }

@@ -423,10 +423,12 @@ impl<T: Table> PlannedTables<T> {
                 return Ok(());
             };
             let has_rows = unknown.follows_other_rows || self.filled_copies.contains(&name);
-            if let Some(question) = addition.question().filter(|_| has_rows) {
+            if let Some(question) = addition.question(routes).filter(|_| has_rows) {
                 self.additions.push(question.script());
                 return Ok(());
             }
+
+            self.additions.extend(has_rows.then(|| comment(&addition.warning().to_string())));
             columns = addition.into_certain_columns();
         }
 

@@ -10,9 +10,10 @@ use oncesink_engine::internal::{Decision, names};
 use oncesink_engine::{BadRecord, Diagnostic, Reason};
 
 use super::old_rows::OldValue;
+use super::renamed_paths::RenamedField;
 use super::sql::{NewColumn, TableLayout, comment};
-use crate::config::TableMappingSection;
 use crate::config::template::TableName;
+use crate::config::{FieldPath, TableMappingSection};
 use crate::declared::TableFactory;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
@@ -21,6 +22,7 @@ use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
+use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
 /// The columns that a copy lacks for some rows.
@@ -35,22 +37,23 @@ struct AddedColumn {
     old_value: OldValue,
     /// The columns of its kind of type that the event lacks.
     lacking: Vec<usize>,
-    /// The one of them whose place it takes.
-    replaced: Option<usize>,
+    /// The one of them whose place it takes, and the name of the new field.
+    replaced: Option<(usize, String)>,
 }
 
 /// The choice that the user has to make before columns are added.
 pub(super) struct Question {
     decision: Decision,
     cause: String,
-    /// Each answer as a sentence that ends with its SQL, and that SQL.
-    answers: Vec<(&'static str, String)>,
+    /// Each answer as a sentence, and the SQL with which that ends, if it has any.
+    answers: Vec<(String, String)>,
     closing: Option<String>,
 }
 
 impl Question {
     fn message(&self) -> String {
-        let answers = self.answers.iter().map(|(sentence, sql)| format!("{sentence} {}", sql.trim_end()));
+        let answers =
+            self.answers.iter().map(|(sentence, sql)| format!("{sentence} {sql}").trim_end().to_owned());
         let parts = [self.cause.clone()].into_iter().chain(answers).chain(self.closing.clone());
         Vec::from_iter(parts).join(" ").replace('\n', " ")
     }
@@ -82,10 +85,12 @@ impl<'m, T: Table> CopyAddition<'m, T> {
         let section = &mapping.section;
         let rows = Vec::from_iter(rows.iter().map(|row| (row.schema, field_names(*row))));
         let judge = |(nth, column): (usize, NewColumn)| {
-            let declaration =
-                rows.iter().find_map(|(schema, _)| declaration(section, (*schema)?, "", &column.name));
-            let old_value = declaration.map_or_else(OldValue::unknown, |(field, schema)| {
-                OldValue::of_field(field, schema, column.of, factory.dialect)
+            let declaration = rows.iter().find_map(|(row, _)| {
+                let is_document = (*row)?.field("_id").is_some();
+                Some((declaration(section, (*row)?, "", &column.name)?, is_document))
+            });
+            let old_value = declaration.map_or_else(OldValue::unknown, |((field, schema), is_document)| {
+                OldValue::of_field(field, schema, is_document, column.of, factory.dialect)
             });
 
             let is_its_field = |field: &String| section.naming.column_name(field) == column.name;
@@ -98,7 +103,14 @@ impl<'m, T: Table> CopyAddition<'m, T> {
             let places = Places::new(mapping, fields);
             let mut lacking = places.lacking_columns();
             lacking.retain(|old| TypeKind::of(&*mapping.table, *old) == TypeKind::of(&added, nth));
-            AddedColumn { column, old_value, replaced: places.replaced_column(position, &lacking), lacking }
+            let replaced =
+                places.replaced_column(position, &lacking, matches!(old_value, OldValue::Certain(_)));
+            AddedColumn {
+                column,
+                old_value,
+                replaced: replaced.map(|old| (old, fields[position].clone())),
+                lacking,
+            }
         };
         let columns = Vec::from_iter(layout.columns.into_iter().enumerate().map(judge));
         Some(Self { mapping, factory, columns })
@@ -113,31 +125,18 @@ impl<'m, T: Table> CopyAddition<'m, T> {
         self.columns.into_iter().map(certain).collect()
     }
 
-    /// Returns what the user has to decide if the copy has rows.
-    pub(super) fn question(&self) -> Option<Question> {
+    /// Returns whether the user has something to decide if the copy has rows.
+    pub(super) fn needs_decision(&self) -> bool {
+        self.columns
+            .iter()
+            .any(|added| added.replaced.is_some() || matches!(added.old_value, OldValue::Doubtful(_)))
+    }
+
+    /// Returns what that is.
+    pub(super) fn question(&self, routes: &TopicRoutes<T>) -> Option<Question> {
         let table = &self.mapping.table;
-        if let Some((added, old)) = self.columns.iter().find_map(|added| Some((added, added.replaced?))) {
-            let (old, new) = (&table.columns()[old].name, &added.column.name);
-            let rename = format!(
-                "ALTER TABLE {} RENAME COLUMN {} TO {};",
-                table.sql(),
-                table.quoted(old),
-                table.quoted(new)
-            );
-            return Some(Question {
-                decision: Decision::RenamedColumn,
-                cause: format!(
-                    "{}: {} takes the place of {}.",
-                    table.display(),
-                    names::field(new),
-                    names::field(old)
-                ),
-                answers: vec![
-                    ("If it was renamed, let all partitions catch up or stop, and run:", rename),
-                    ("If it is new, confirm its value in the old rows, and run:", self.statement([added])),
-                ],
-                closing: None,
-            });
+        if let Some(question) = self.columns.iter().find_map(|added| self.rename_question(added, routes)) {
+            return Some(question);
         }
 
         let doubtful = self.columns.iter().find(|added| matches!(added.old_value, OldValue::Doubtful(_)))?;
@@ -148,20 +147,60 @@ impl<'m, T: Table> CopyAddition<'m, T> {
                 table.display(),
                 names::field(&doubtful.column.name)
             ),
-            answers: vec![("Confirm that in the source, and run:", self.statement(&self.columns))],
+            answers: vec![("Confirm that in the source, and run:".to_owned(), self.statement(&self.columns))],
             closing: Some(format!(
                 "For NULL, omit the DEFAULT. If the rows differ, see {COPYING_A_TABLE_AGAIN}"
             )),
         })
     }
 
+    fn rename_question(&self, added: &AddedColumn, routes: &TopicRoutes<T>) -> Option<Question> {
+        let (mapping, (column, new_name)) = (self.mapping, added.replaced.as_ref()?);
+        let Some(ColumnSource::Field(slot)) = mapping.sources[*column] else { return None };
+        let (table, new) = (&mapping.table, &added.column.name);
+        let old = &table.columns()[*column].name;
+
+        let lines = RenamedField { mapping, slot, new_name }.new_lines(routes).join(", and ");
+        let begin = "If it was renamed, let all partitions catch up or stop";
+        let rename = format!(
+            "ALTER TABLE {} RENAME COLUMN {} TO {};",
+            table.sql(),
+            table.quoted(old),
+            table.quoted(new)
+        );
+        let has_path = mapping.section.columns.get(old).is_some_and(|options| options.value.has_source());
+        let renamed = match (has_path, lines.is_empty()) {
+            (true, _) => (format!("{begin}, and replace the old name with {lines}."), String::new()),
+            (false, true) => (format!("{begin}, and run:"), rename),
+            (false, false) => (format!("{begin}, replace the old name with {lines}, and run:"), rename),
+        };
+
+        let exclude = mapping.section.excluded.line_with(&[FieldPath::Row(vec![old.clone()]).to_string()]);
+        let own_column = format!("If the source never had {}, set {exclude}", names::field(old));
+        Some(Question {
+            decision: Decision::RenamedColumn,
+            cause: format!(
+                "{}: {} takes the place of {}.",
+                table.display(),
+                names::field(new),
+                names::field(old)
+            ),
+            answers: vec![
+                renamed,
+                (
+                    "If it is new, confirm its value in the old rows, and run:".to_owned(),
+                    self.statement([added]),
+                ),
+            ],
+            closing: (!has_path).then_some(own_column),
+        })
+    }
+
     /// Returns the SQL that adds these columns with their likely defaults.
     fn statement<'c>(&self, columns: impl IntoIterator<Item = &'c AddedColumn>) -> String {
-        let with_default = |added: &AddedColumn| match &added.old_value {
-            OldValue::Null => added.column.clone(),
-            OldValue::Certain(literal) | OldValue::Doubtful(literal) => {
-                NewColumn { default: Some(literal.clone()), ..added.column.clone() }
-            }
+        let with_default = |added: &AddedColumn| NewColumn {
+            default: added.old_value.literal().map(str::to_owned),
+            ..added.column.clone()
         };
         let layout = TableLayout {
             columns: columns.into_iter().map(with_default).collect(),
@@ -170,19 +209,26 @@ impl<'m, T: Table> CopyAddition<'m, T> {
         layout.add(&self.mapping.table.sql(), self.factory.dialect)
     }
 
-    /// Returns a warning if a column may have been renamed, although it is not in the place of the old one.
-    pub(super) fn warning(&self) -> Option<Diagnostic> {
-        let (added, old) = self.columns.iter().find_map(|added| Some((added, *added.lacking.last()?)))?;
-        let message = format!(
-            "table {}: column {} is added for an event that lacks {}",
-            self.mapping.table.display(),
-            names::field(&added.column.name),
-            names::field(&self.mapping.table.columns()[old].name)
-        );
-        let warning = self.mapping.table_warning("possible_rename", message);
-        let advice =
-            "If the source has renamed that column, the old rows lack its values, so copy the table again";
-        Some(warning.with_advice(advice).with_manual(COPYING_A_TABLE_AGAIN))
+    /// Returns the warning that says what the old rows are assumed to have, if no decision is needed.
+    pub(super) fn warning(&self) -> Diagnostic {
+        let table = &self.mapping.table;
+        let assumption = |added: &AddedColumn| {
+            let value = added.old_value.literal().unwrap_or("NULL");
+            let lacking = added.lacking.last().map(|old| names::field(&table.columns()[*old].name));
+            let lacking = lacking.map(|old| format!(" for an event that lacks {old},")).unwrap_or_default();
+            format!(
+                "column {} is added{lacking} with {value} in the old rows",
+                names::field(&added.column.name)
+            )
+        };
+        let assumptions = Vec::from_iter(self.columns.iter().map(assumption));
+        let message = format!("table {}: {}", table.display(), assumptions.join("; "));
+
+        let may_be_renamed = self.columns.iter().any(|added| !added.lacking.is_empty());
+        let code = if may_be_renamed { "possible_rename" } else { "assumed_value" };
+        let advice = "No event shows these rows. If the source has other values there, as after a rename, a computed \
+                      default or a changed one, copy the table again";
+        self.mapping.table_warning(code, message).with_advice(advice).with_manual(COPYING_A_TABLE_AGAIN)
     }
 }
 
@@ -192,8 +238,8 @@ impl<T: Table> RowStep<'_, '_, T> {
         if bad.reason == Reason::UnknownField
             && self.mapping.section.is_copy()
             && let Some((Ok(columns), row)) = self.columns_to_add().zip(self.row())
-            && let Some(question) =
-                CopyAddition::new(self.mapping, &[row], columns).and_then(|addition| addition.question())
+            && let Some(question) = CopyAddition::new(self.mapping, &[row], columns)
+                .and_then(|addition| addition.question(self.input.topic))
         {
             bad.message = question.message();
             question.decision.blame(bad);
@@ -266,7 +312,12 @@ impl<'m, T: Table> Places<'m, T> {
     }
 
     /// Returns the first of the `lacking` columns that has the same neighbours as the field at `position`.
-    fn replaced_column(&self, position: usize, lacking: &[usize]) -> Option<usize> {
+    fn replaced_column(
+        &self,
+        position: usize,
+        lacking: &[usize],
+        has_certain_default: bool,
+    ) -> Option<usize> {
         let (before, after) = self.filled.split_at(position);
         let neighbours = (before.iter().flatten().next_back(), after.iter().flatten().next());
 
@@ -276,8 +327,10 @@ impl<'m, T: Table> Places<'m, T> {
             let previous = present.clone().filter(|other| *other < column).max();
             let next = present.filter(|other| *other > column).min();
 
-            // Such a column is likely to be the copy's own, like the time at which a row was loaded.
+            // Such a column is likely to be the copy's own, like the time at which a row was loaded. The newest
+            // column of the source looks the same, and its new default would hide that its values are lost.
             let is_trailing_default = next.is_none()
+                && !has_certain_default
                 && behaviour.columns_with_default.contains(column)
                 && !behaviour.typed_null_defaults.contains(column);
             (previous, next) == neighbours && !is_trailing_default

@@ -1,21 +1,21 @@
 //! Concludes from the schema of a new field what the existing rows of its source table have in that column.
 //!
 //! Debezium sends no events for these rows. Its schema has the column's current default, or a stand-in if that
-//! default is a function. A nullable column often gets its default only after it was added.
+//! default is a function. It omits each default that it cannot parse, and sends only the first literal of an
+//! expression. A nullable column often gets its default only after it was added.
 
 use crate::convert::convert_for_document;
 use crate::decode::arena::RecordArena;
-use crate::decode::schema::{AbsentField, Schema};
+use crate::decode::schema::{AbsentField, Encoding, Schema};
 use crate::dialect::SqlDialect;
 use crate::dialect::types::ColumnType;
 use crate::value::{self, Decimal};
 
 /// The texts that Debezium sends for a function, and the functions without parentheses, which it takes for
 /// texts.
-const STAND_INS: [&str; 10] = [
+const STAND_INS: [&str; 9] = [
     "",
     "{}",
-    "00000000-0000-0000-0000-000000000000",
     "CURRENT_USER",
     "CURRENT_ROLE",
     "CURRENT_SCHEMA",
@@ -24,6 +24,9 @@ const STAND_INS: [&str; 10] = [
     "SYSTEM_USER",
     "USER",
 ];
+
+/// What Debezium sends for a function that returns a UUID.
+const NIL_UUID: &str = "00000000-0000-0000-0000-000000000000";
 
 /// Takes the place of a literal that only the user knows.
 const UNKNOWN: &str = "<value>";
@@ -43,15 +46,26 @@ impl OldValue {
         Self::Doubtful(UNKNOWN.to_owned())
     }
 
-    /// Returns the value for a field with this declaration and schema, whose column has the type `of`.
+    /// Returns `None` for NULL.
+    pub(super) fn literal(&self) -> Option<&str> {
+        match self {
+            Self::Null => None,
+            Self::Certain(literal) | Self::Doubtful(literal) => Some(literal),
+        }
+    }
+
+    /// Returns the value for a field with this declaration and schema, whose column has the type `of`. The
+    /// documents of MongoDB have no defaults.
     pub(super) fn of_field(
         field: &AbsentField,
         schema: &Schema,
+        is_document: bool,
         of: ColumnType,
         dialect: &SqlDialect,
     ) -> Self {
         let Some(raw) = field.default.as_ref().or(field.default_of_type.as_ref()) else {
-            return if field.is_nullable { Self::Null } else { Self::unknown() };
+            let is_null = field.is_nullable && (is_document || !hides_default(schema));
+            return if is_null { Self::Null } else { Self::unknown() };
         };
 
         // This gives a decimal as a number, and a time in ISO 8601.
@@ -65,6 +79,15 @@ impl OldValue {
     }
 }
 
+/// Returns whether Debezium omits even an ordinary default of this type, such as `'{}'` or 0.
+fn hides_default(schema: &Schema) -> bool {
+    match schema.encoding {
+        Encoding::Array(_) | Encoding::VariableDecimal => true,
+        Encoding::Bytes => schema.name.is_none(),
+        _ => false,
+    }
+}
+
 /// Returns the SQL for a JSON value, and whether that value is certain to be a constant of the source.
 fn literal(json: &str, of: ColumnType, dialect: &SqlDialect) -> Option<(String, bool)> {
     use ColumnType as Type;
@@ -74,6 +97,11 @@ fn literal(json: &str, of: ColumnType, dialect: &SqlDialect) -> Option<(String, 
         _ if json.starts_with('"') => value::text(json).ok()?,
         _ => json.into(),
     };
+    // A statement with one of these stand-ins must not run as it is.
+    if is_epoch(&text) || text == NIL_UUID {
+        return None;
+    }
+
     let number = Decimal::parse(&text);
     let is_zero = number.as_ref().is_some_and(|number| number.integer_digits().is_none());
 
@@ -91,20 +119,19 @@ fn literal(json: &str, of: ColumnType, dialect: &SqlDialect) -> Option<(String, 
             number.map(|_| (format!("'{text}'"), !is_zero))
         }
         Type::Text | Type::Uuid | Type::Json | Type::JsonText => {
-            // Debezium passes an expression with a cast on as it is.
+            // Debezium passes an expression with a cast on as it is, and takes `'usr_' || ...` for `'usr_'`.
             let is_doubtful = is_zero
                 || STAND_INS.contains(&&*text)
-                || is_epoch(&text)
+                || (of == Type::Text && !text.ends_with(char::is_alphanumeric))
                 || text.contains(['\'', '"'])
                 || text.contains("::");
             Some((quoted(&text)?, !is_doubtful))
         }
-        Type::Date => Some((quoted(&text)?, !is_epoch(&text))),
+        Type::Date => Some((quoted(&text)?, true)),
         Type::Time | Type::LocalTimestamp | Type::Instant => {
             let has_offset = of == Type::Instant && !dialect.types.has_unzoned_instants;
             let time = with_microseconds(text.trim_end_matches('Z'))?;
-            let is_doubtful = is_epoch(&time)
-                || time == "00:00:00.000000"
+            let is_doubtful = time == "00:00:00.000000"
                 // The zone in which such a column has its instants is a matter of the configuration.
                 || (of == Type::Instant && !has_offset);
             Some((quoted(&(time + if has_offset { "Z" } else { "" }))?, !is_doubtful))
@@ -148,7 +175,7 @@ mod tests {
         let schema = row.field("f").unwrap();
         let (of, _) = ColumnType::for_column(schema, true);
 
-        match OldValue::of_field(row.absent_field("f").unwrap(), schema, of, dialect) {
+        match OldValue::of_field(row.absent_field("f").unwrap(), schema, false, of, dialect) {
             OldValue::Null => "NULL".to_owned(),
             OldValue::Certain(literal) => literal,
             OldValue::Doubtful(literal) => literal + "?",
@@ -167,6 +194,10 @@ mod tests {
             (r#""type":"string","optional":true"#.to_owned(), "NULL"),
             (r#""type":"string""#.to_owned(), "<value>?"),
             (r#""type":"int32","optional":true,"default":3"#.to_owned(), "3?"),
+            (r#""type":"bytes","optional":true"#.to_owned(), "<value>?"),
+            (r#""type":"array","items":{"type":"string"},"optional":true"#.to_owned(), "<value>?"),
+            (format!(r#"{DECIMAL},"optional":true"#), "NULL"),
+            (of("string", r#""usr_""#), "'usr_'?"),
             (of("boolean", "false"), "FALSE"),
             (of("int32", "-3"), "-3"),
             (of("int64", "0"), "0?"),
@@ -185,19 +216,13 @@ mod tests {
             (r#""type":"array","items":{"type":"string"},"default":["a"]"#.to_owned(), "<value>?"),
             (named("string", "data.Json", r#""{}""#), "'{}'?"),
             (named("string", "data.Json", r#""[]""#), "'[]'"),
-            (
-                named("string", "data.Uuid", r#""00000000-0000-0000-0000-000000000000""#),
-                "'00000000-0000-0000-0000-000000000000'?",
-            ),
-            (named("int32", "time.Date", "0"), "'1970-01-01'?"),
+            (named("string", "data.Uuid", r#""00000000-0000-0000-0000-000000000000""#), "<value>?"),
+            (named("int32", "time.Date", "0"), "<value>?"),
             (named("int32", "time.Date", "20787"), "'2026-11-30'"),
             (named("int64", "time.MicroTime", "0"), "'00:00:00.000000'?"),
-            (named("int64", "time.MicroTimestamp", "0"), "'1970-01-01T00:00:00.000000'?"),
+            (named("int64", "time.MicroTimestamp", "0"), "<value>?"),
             (named("int64", "time.Timestamp", "1796026500250"), "'2026-11-30T08:15:00.250000'"),
-            (
-                named("string", "time.ZonedTimestamp", r#""1970-01-01T00:00:00.000000Z""#),
-                "'1970-01-01T00:00:00.000000Z'?",
-            ),
+            (named("string", "time.ZonedTimestamp", r#""1970-01-01T00:00:00.000000Z""#), "<value>?"),
             (
                 named("string", "time.ZonedTimestamp", r#""2026-11-30T08:15:00Z""#),
                 "'2026-11-30T08:15:00.000000Z'",

@@ -69,7 +69,7 @@ pub(super) enum Inference {
 
 /// A record's value, or one of several objects in it, together with the table mappings that take it.
 pub(crate) struct RoutedValue<'i, 'b, T> {
-    pub(super) topic: &'i TopicRoutes<T>,
+    pub(crate) topic: &'i TopicRoutes<T>,
     /// The indices of the value's [candidates](super::patterns).
     pub(super) candidates: &'i [usize],
     /// The indices of the mappings that take the value.

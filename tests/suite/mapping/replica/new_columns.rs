@@ -68,7 +68,7 @@ async fn a_constant_default_fills_the_old_rows<P: TestDatabase>() {
     price["parameters"] = json!({ "scale": "2", "connect.decimal.precision": "10" });
     let fields = [
         optional("name", "string"),
-        required("tier", "string", json!("bäsic 🚤")),
+        required("tier", "string", json!("bäsic 🚤 ä")),
         required("seats", "int32", json!(-4)),
         required("is_sold", "boolean", json!(false)),
         price,
@@ -87,13 +87,18 @@ async fn a_constant_default_fills_the_old_rows<P: TestDatabase>() {
     pipeline.schema.execute("INSERT INTO t VALUES (1, NULL)").await;
     let old = event(&fields[..1], &json!({ "id": 2, "name": null }));
     pipeline.kafka.produce(&pipeline.topic, [old, with_defaults(3)]).await;
-    pipeline.run_until_end().await;
+    let log = pipeline.cli("run --until-end").await.err;
+    for assumption in
+        ["is added with -4 in the old rows", "is added with NULL in the old rows", "copy the table again"]
+    {
+        assert_eq!(log.matches(assumption).count(), 1, "{log}");
+    }
 
     let columns = ["tier", "seats", "is_sold", "price", "day", "since", "tags"];
     let equal = columns.map(|column| format!("old.{column} = sent.{column}")).join(" AND ");
     let like_the_event = format!("t old JOIN t sent ON sent.id = 3 AND {equal} AND old.note IS NULL");
     assert_eq!(pipeline.schema.count(&like_the_event).await, 3);
-    assert_eq!(pipeline.schema.texts("SELECT tier FROM t WHERE id = 1").await, ["bäsic 🚤"]);
+    assert_eq!(pipeline.schema.texts("SELECT tier FROM t WHERE id = 1").await, ["bäsic 🚤 ä"]);
 }
 
 async fn a_rename_waits_for_the_rows_before_it<P: TestDatabase>() {
@@ -191,4 +196,84 @@ async fn only_a_column_of_the_same_type_and_place_counts_as_renamed() {
         pipeline.kafka.produce(&pipeline.topic, [event(fields, &json!({ "id": 2, "new": "n" }))]).await;
         pipeline.cli("run --until-end").await.assert_failure(code, text);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_default_that_the_event_may_hide_gives_no_statement_that_runs() {
+    let mut array = optional("new", "array");
+    array["items"] = json!({ "type": "string" });
+    let mut decimal = logical("data.VariableScaleDecimal", optional("new", "struct"));
+    decimal["fields"] = json!([{ "field": "scale", "type": "int32" }, { "field": "value", "type": "bytes" }]);
+    let now = logical("time.MicroTimestamp", required("new", "int64", json!(0)));
+
+    for field in [array.clone(), decimal, optional("new", "bytes"), now] {
+        let pipeline = copy::<Sqlite>("n integer", ADDS).await;
+        pipeline.schema.execute("INSERT INTO t (id) VALUES (1)").await;
+        let row = json!({ "id": 2, "new": field["default"] });
+        pipeline.kafka.produce(&pipeline.topic, [event(&[optional("n", "int32"), field], &row)]).await;
+
+        let reason = stop(&pipeline, "new_column").await;
+        assert!(statement(&reason, "ADD").ends_with("DEFAULT <value>"), "{reason}");
+    }
+
+    // A document of MongoDB has no defaults.
+    let pipeline = copy::<Sqlite>("_id text", ADDS).await;
+    pipeline.schema.execute("INSERT INTO t (id) VALUES (1)").await;
+    let document = event(&[optional("_id", "string"), array], &json!({ "id": 2, "_id": "a", "new": ["b"] }));
+    pipeline.kafka.produce(&pipeline.topic, [document]).await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.count("t WHERE (id = 1) = (new IS NULL)").await, 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_renamed_last_column_keeps_its_values() {
+    let pipeline = copy::<Sqlite>("tier text DEFAULT 'basic'", ADDS).await;
+    pipeline.schema.execute("INSERT INTO t VALUES (1, 'gold')").await;
+    let renamed = event(&[required("plan", "string", json!("basic"))], &json!({ "id": 2, "plan": "free" }));
+    pipeline.kafka.produce(&pipeline.topic, [renamed]).await;
+
+    let reason = stop(&pipeline, "renamed_column").await;
+    pipeline.schema.execute(&statement(&reason, "RENAME")).await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.texts("SELECT plan FROM t ORDER BY id").await, ["gold", "free"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_answer_to_a_rename_keeps_a_filter() {
+    const OLD_LINE: &str = r#"when."value.after.back" = { exists = false }"#;
+    let mut pipeline =
+        copy::<Sqlite>("back text", &format!("{ADDS}\ntable.moved_rows = 'remove'\ntable.{OLD_LINE}")).await;
+    let change = |name: &str, id: i32, value: Value| {
+        event(&[optional(name, "string")], &json!({ "id": id, name: value }))
+    };
+    let events =
+        [change("back", 1, Value::Null), change("back", 2, Value::Null), change("returned", 1, json!("now"))];
+    pipeline.kafka.produce(&pipeline.topic, events).await;
+
+    let reason = stop(&pipeline, "renamed_column").await;
+    let line = reason.split_once("the old name with ").and_then(|(_, rest)| rest.split_once(", and run"));
+    pipeline.sink_lines = pipeline.sink_lines.replace(OLD_LINE, line.expect(&reason).0);
+    pipeline.schema.execute(&statement(&reason, "RENAME")).await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.texts("SELECT concat(id) FROM t").await, ["2"]);
+
+    let report = pipeline.cli("check").await.assert_success();
+    assert!(!report.contains("RENAME"), "{report}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_answer_to_a_rename_keeps_the_column_of_a_path() {
+    let mut pipeline = copy::<Sqlite>("contact text", "table.columns.contact.from = 'row.email'").await;
+    let insert = |name: &str, id: i32| event(&[optional(name, "string")], &json!({ "id": id, name: name }));
+    pipeline.sink_lines += &format!("\n{ADDS}");
+    pipeline.kafka.produce(&pipeline.topic, [insert("email", 1), insert("mail", 2)]).await;
+
+    let reason = stop(&pipeline, "renamed_column").await;
+    assert!(
+        reason.contains(r#"with columns.contact.from = "row.mail"."#) && !reason.contains("RENAME"),
+        "{reason}"
+    );
+    pipeline.sink_lines = pipeline.sink_lines.replace("row.email", "row.mail");
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.texts("SELECT contact FROM t ORDER BY id").await, ["email", "mail"]);
 }

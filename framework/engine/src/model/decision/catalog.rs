@@ -784,15 +784,18 @@ decisions! {
         name: "renamed_column",
         scope: Record,
         situation: "A copy has rows, and a new field takes the place of a column that the event lacks. It \
-            has the same kind of type, and is between the same columns. Key columns do not count, and \
-            neither do columns with a default at the end of the table.",
-        options: [],
+            has the same kind of type, and is between the same columns. Key columns do not count. A \
+            column with a default at the end of the table counts only if the new field has a certain default.",
+        options: ["exclude"],
         answers: [
-            "Rename the column, once no partition has events with the old name left."
+            "Rename the column, once no partition has events with the old name left. Also change the conditions \
+                and paths that read it, whose new lines the message prints."
                 => "The existing rows keep their values.",
             "Add the column."
                 => "The existing rows get its default, and the old column stays. Earlier builds added it \
                     without a default.",
+            "If the old column is the copy's own, list it in `exclude`."
+                => "The new field counts as a new column, and no event fills the old one.",
         ],
         manual: CHANGING_THE_SCHEMA,
     }
@@ -801,12 +804,15 @@ decisions! {
         name: "new_column",
         scope: Record,
         situation: "A copy has rows, and a new field does not show what they have in the source. Its schema \
-            is missing, or it is required without a default, or optional with one. Or its default has a \
-            quote or a backslash, is no boolean, number, time or text, or is one that Debezium sends for a \
+            is missing, or it is required without a default, or optional with one. Or it is an array, a \
+            `VariableScaleDecimal` or plain `bytes`, whose defaults Debezium omits, unless the row is a \
+            document of MongoDB with `_id`. Or its default has a quote or a backslash, is no boolean, number, \
+            time or text, is a text that does not end in a letter or digit, or is one that Debezium sends for a \
             function: 0, `''`, `{}`, `CURRENT_USER`, 1970 or the nil UUID.",
         options: [],
         answers: [
-            "Confirm the value in the source, and run the printed `ALTER TABLE`."
+            "Confirm the value in the source, and run the printed `ALTER TABLE`. Put that value in the place of \
+                `<value>`, if the statement has it."
                 => "The existing rows get that value.",
             "Run the statement without `DEFAULT`."
                 => "The existing rows get NULL. Earlier builds did this. If their values in the source \

@@ -656,6 +656,9 @@ pub(super) fn case(decision: Decision) -> Case {
         "#, r#"
             sql     <<If it is new, .*? run: (.*?;)>>
             rows    id, email, mail => 1|old|null; 2|null|new
+        "#, r#"
+            mapping <<exclude = \[.*?\]>>
+            rows    id, email, mail => 1|old|null; 2|null|new
         "#]),
 
         Decision::NewColumn => (Setting::Postgres, r#"
