@@ -38,7 +38,7 @@ impl FoundField<'_> {
     }
 
     /// Describes this value if it is a doubtful placeholder.
-    pub(super) fn doubt(&self, is_debezium: bool) -> Option<&'static str> {
+    pub(crate) fn doubt(&self, is_debezium: bool) -> Option<&'static str> {
         let is = |test: &dyn Fn(&str) -> bool| self.has_text(is_debezium, |text| test(text.trim()));
         let (raw, schema) = match self {
             Self::Json(node) => (node.raw, node.schema),

@@ -36,13 +36,11 @@ impl<T: Table> Mapping<T> {
     }
 }
 
-/// Describes fields that have no column, and suggests a fix if the cause can be recognized. `is_in_array`
-/// says that their row is an element of an array.
+/// Describes fields that have no column, and suggests a fix if the cause can be recognized.
 pub(crate) fn without_column<T: Table>(
     left: &UnmappedFields<'_>,
     mapping: &Mapping<T>,
     cells: &[Option<Value<'_>>],
-    is_in_array: bool,
 ) -> String {
     let places = paths(left);
     let (what, has) = listed(&places, ("field", "fields"), ("has", "have"));
@@ -73,7 +71,7 @@ pub(crate) fn without_column<T: Table>(
              lacks the rows)"
         );
     }
-    let explanation = alike(left, &places, mapping, is_in_array);
+    let explanation = alike(&places, mapping);
     if !explanation.is_empty() || mapping.table_factory.is_none() || mapping.section.adds_columns {
         return message + &explanation;
     }
@@ -141,12 +139,7 @@ fn listed<'w>(places: &[String], noun: (&str, &str), verb: (&'w str, &'w str)) -
 }
 
 /// Explains why fields do not go to columns that have the same name, or another spelling of it.
-fn alike<T: Table>(
-    left: &UnmappedFields<'_>,
-    places: &[String],
-    mapping: &Mapping<T>,
-    is_in_array: bool,
-) -> String {
+fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
     let section = &mapping.section;
     let found: Vec<(&String, &str)> = places
         .iter()
@@ -178,16 +171,18 @@ fn alike<T: Table>(
         return format!(", because columns.{column} takes the record key. {choice}");
     }
 
+    let exclude = section.excluded.line_with(std::slice::from_ref(place));
     if section.soft.as_ref().is_some_and(|soft| soft.value == column) && !section.writes_tombstones() {
-        let raw = left.iter().find_map(|(name, part)| match part {
-            UnmappedFieldPart::Whole(raw) if name == place => Some(*raw),
-            _ => None,
-        });
-        let advice = mapping.delete_mark_advice(place, raw.unwrap_or("null"), is_in_array);
-        return format!(", and column {column} is filled by the option delete. {advice}");
+        let store = match naming_option(place, column).filter(|_| place != column) {
+            Some(option) => format!("To write it there, set names = {option:?}"),
+            None => "To store it, map it to another column".to_owned(),
+        };
+        return format!(
+            ", and column {column} is filled by the option delete. {store}. To drop it, set {exclude}, which \
+             writes such rows as not deleted"
+        );
     }
 
-    let exclude = section.excluded.line_with(std::slice::from_ref(place));
     let other_use = format!("map the field to another column, or set {exclude} to drop it");
     let entry = format!("columns.{} = \"{root}.{place}\"", toml_key(column));
     match filled_by {

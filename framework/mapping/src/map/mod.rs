@@ -7,7 +7,6 @@ pub(crate) mod cascades;
 mod checked_columns;
 pub(crate) mod collected;
 pub(crate) mod declared_fields;
-mod delete_marks;
 pub(crate) mod envelopes;
 mod errors;
 pub(crate) mod excluded;

@@ -119,7 +119,7 @@ impl<'b> RowBuilder<'b> {
             mapping.unknown_field_error(
                 step.input.record,
                 unmapped,
-                messages::without_column(unmapped, mapping, &self.cells, step.element.is_some()),
+                messages::without_column(unmapped, mapping, &self.cells),
             )
         })
     }

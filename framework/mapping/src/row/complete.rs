@@ -82,7 +82,7 @@ impl<'b> RowBuilder<'b> {
     fn collect_unmapped<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
         self.fields.unmapped.retain(|(name, _)| !step.is_field_used_elsewhere(name));
         step.remove_excluded(Root::Row, &mut self.fields.unmapped)?;
-        // `note_own_delete_mark` has judged this field, so it is not rejected as an unknown one.
+        // `take_own_delete_mark` has judged this field, so it is not rejected as an unknown one.
         if let Some((mark, _)) = &self.fields.own_delete_mark
             && step.mapping.unknown == UnknownFieldPolicy::Error
         {

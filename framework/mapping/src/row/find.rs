@@ -332,7 +332,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns whether the column of the option `delete` marks the row of this step.
-    fn is_deleted<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Result<bool, RecordError> {
+    pub(super) fn is_deleted<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Result<bool, RecordError> {
         let events = step.mapping.section.events;
         let mark = step.mapping.delete_marker_slot.and_then(|slot| self.fields.values[slot]);
         match mark.map(|field| self.arena.json(field.value)) {

@@ -224,7 +224,7 @@ impl<'b> RowBuilder<'b> {
         if is_write {
             self.cut_excluded_fields(step);
             self.clear_placeholders(step);
-            self.note_own_delete_mark(step);
+            self.take_own_delete_mark(step);
             self.note_filled_search_columns(step);
             self.complete_written_row(step).map_err(reject)?;
         }
@@ -304,8 +304,10 @@ impl<'b> RowBuilder<'b> {
                 continue;
             }
 
-            // An outer field, the key or a header is the same for all rows of a value.
-            let keeps_cell_of_first_row = !self.has_new_outer_cells && !source.is_in_row();
+            // An outer field, the key or a header is the same for all rows of a value. Each row can have its
+            // own mark.
+            let keeps_cell_of_first_row =
+                !self.has_new_outer_cells && !source.is_in_row() && *source != ColumnSource::DeleteMark;
             if keeps_cell_of_first_row {
                 continue;
             }

@@ -1,57 +1,64 @@
-//! Notes a doubt if a record has its own value for the column of a soft delete, and the sink writes another.
+//! Writes a record's own value for the column of a soft delete.
+//!
+//! Invariant: a record that is a delete always marks its row.
 
-use oncesink_engine::internal::Decision;
+use oncesink_engine::Reason;
 use oncesink_engine::internal::path::Path;
 
 use super::RowBuilder;
 use crate::config::{FieldPath, FoundField};
 use crate::decode::document::JsonNode;
-use crate::decode::object::FieldValue;
+use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
-use crate::table::column::Table;
+use crate::table::column::{AcceptedValueKind, Table};
 
 impl<'b> RowBuilder<'b> {
+    /// Replaces the sink's mark with the field of the same name. Notes a doubt if that is unclear.
     #[inline]
-    pub(super) fn note_own_delete_mark<T: Table>(&self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn take_own_delete_mark<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
         let Some((name, field)) = &self.fields.own_delete_mark else { return };
-        let Some(column) = step.mapping.delete_mark_column() else { return };
+        let (mapping, is_debezium) = (step.mapping, step.mapping.section.is_debezium);
+        let is_mark = |source: &Option<ColumnSource>| *source == Some(ColumnSource::DeleteMark);
+        let Some(column) = mapping.sources.iter().position(is_mark) else { return };
 
-        if !is_accounted_for(step, name) && self.differs_from_cell(step, column, field) {
-            step.doubt_column(Decision::OwnDeleteMark, column, || {
-                let advice = step.mapping.delete_mark_advice(
-                    name,
-                    self.arena.json(field.value),
-                    step.element.is_some(),
-                );
-                format!(
-                    "the record has its own value for this column, which the option delete fills. {advice}"
-                )
-            });
-        }
-    }
-
-    fn differs_from_cell<T: Table>(
-        &self,
-        step: &RowStep<'_, 'b, T>,
-        column: usize,
-        field: &FieldValue<'b>,
-    ) -> bool {
-        let mapping = step.mapping;
-        let node = JsonNode { raw: self.arena.json(field.value), schema: field.schema };
-        if FoundField::of_node(node).is_none_or(|found| found.is_absent(true, mapping.section.is_debezium)) {
-            return false;
-        }
-
+        let found = FoundField::of_node(JsonNode { raw: self.arena.json(field.value), schema: field.schema });
+        let Some(found) = found.filter(|found| !found.is_absent(true, is_debezium)) else { return };
         let own = match self.csv_format(mapping) {
             Some(csv) => self.csv_cell(mapping, csv, column, field.value),
             None => mapping.converters[column].convert(field, self.conversion_context(step)),
         };
-        !own.is_null()
-            && match (self.encode_to_vec(step, column, &own), self.encoded(step, column)) {
-                (Ok(own), Ok(Some(written))) => own != written,
-                _ => true,
+        if own.is_null() || is_accounted_for(step, name) {
+            return;
+        }
+
+        let problem = match (self.encode_to_vec(step, column, &own), self.encoded(step, column)) {
+            (Ok(own), Ok(Some(written))) if own == written => return,
+            (Ok(_), _) => {
+                found.doubt(is_debezium).map(|what| format!("is {what}, which may mean that it has none"))
             }
+            (Err(_), _) => Some("does not fit".to_owned()),
+        };
+
+        // Any time marks a row, but a flag may not.
+        let is_time = mapping.table.columns()[column].takes == AcceptedValueKind::Time;
+        match (problem, self.is_deleted(step).unwrap_or(false)) {
+            (None, is_delete) if is_time || !is_delete => self.cells[column] = Some(own),
+            (Some(problem), false) => note_unclear_mark(step, column, name, &problem),
+            _ => {}
+        }
     }
+}
+
+#[cold]
+fn note_unclear_mark<T: Table>(step: &RowStep<'_, '_, T>, column: usize, field: &str, problem: &str) {
+    let mapping = step.mapping;
+    let message = format!(
+        "{}: the record's own value for this column of the option delete {problem}. To convert the field, map it \
+         to a column of its own. To drop it from all records, which writes deleted rows as not deleted, set {}",
+        mapping.describe_column(column),
+        mapping.section.excluded.line_with(&[field.to_owned()])
+    );
+    step.input.doubt.note(|| mapping.bad_record(step.input.record, Reason::Ambiguous, message, Some(column)));
 }
 
 /// Returns whether a field of the row is excluded, is tested by a condition, or describes a change event.

@@ -82,6 +82,7 @@ mod null_objects;
 mod nulls;
 mod numbers;
 mod omitted_nulls;
+mod own_marks;
 mod paths;
 mod placeholders;
 mod removals;

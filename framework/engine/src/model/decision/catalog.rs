@@ -598,26 +598,6 @@ decisions! {
         manual: EXPIRY,
     }
 
-    OwnDeleteMark {
-        name: "own_delete_mark",
-        scope: Record,
-        situation: "A record has its own value for the column of a soft delete, and the sink would write \
-            another. That holds for every value of `unknown_fields`. A null is accepted, and so is a value \
-            that the sink writes anyway.",
-        options: ["delete_when", "delete", "exclude"],
-        answers: [
-            "Test the field in `delete_when`."
-                => "The record marks its row as deleted, and changes no other column. A time column gets \
-                    the record's timestamp, not the time in the field.",
-            "If `delete_when` is in use or cannot test the field, name another column in `delete`."
-                => "The field fills its column like any other.",
-            "List the field in `exclude`. If a column stores the whole value, also list it in that column's \
-                `keep`."
-                => "The row is written as one that is not deleted. Earlier builds did this.",
-        ],
-        manual: SOFT_DELETES,
-    }
-
     // Debezium's change events
     Truncate {
         name: "truncate",

@@ -483,24 +483,6 @@ pub(super) fn case(decision: Decision) -> Case {
             keys    k2
         "#]),
 
-        Decision::OwnDeleteMark => (Setting::Offline, r#"
-            table   id bigint PRIMARY KEY, gone boolean, removed boolean
-            mapping mode = "upsert"; delete = "soft:gone"
-            line    {"key":1,"value":{"gone":true}}
-            provoke 0
-        "#, &[r#"
-            mapping <<set (delete_when.*? = true)>>
-            prints  {"table":"t","soft-delete":{"id":1,"gone":true}}
-        "#, r#"
-            mapping delete_when."header.op" = "delete"
-            provoke 0
-            mapping <<name another column in the option (delete)>> = "soft:removed"
-            prints  {"table":"t","upsert":{"id":1,"gone":true,"removed":false}}
-        "#, r#"
-            mapping <<exclude = \[.*?\]>>
-            prints  {"table":"t","upsert":{"id":1,"gone":false}}
-        "#]),
-
         Decision::Truncate => (Setting::Offline, r#"
             table   id bigint PRIMARY KEY
             mapping format = "debezium"
