@@ -357,7 +357,8 @@ impl RowSettingsTranslator<'_> {
         } else if !self.has_text_values() {
             // `ExtractField$Value` drops everything around its field.
             let around = self.chain.rows.as_ref().map(|_| "value.*".to_owned());
-            let excluded = Vec::from_iter(self.chain.removed_fields.into_iter().chain(around));
+            let removed = self.chain.removed_fields.iter().map(|field| path("row", field));
+            let excluded = Vec::from_iter(removed.chain(around));
             if !excluded.is_empty() {
                 self.draft.rows.set("exclude", excluded);
             }

@@ -174,7 +174,7 @@ fn settings_are_translated_and_secrets_are_not_printed() {
         (
             "connector.class=io.confluent.connect.jdbc.JdbcSinkConnector\nreplace.null.with.default=false\n\
              insert.mode=upsert\npk.mode=record_key\npk.fields=k\nkey.converter=a.StringConverter",
-            "exclude = [\"k\"]\ncolumns.k = \"key\"",
+            "exclude = [\"row.k\"]\ncolumns.k = \"key\"",
         ),
         (
             "connection.username=app@eu\nconnection.password hunter2\\u00e9${",
@@ -232,7 +232,7 @@ fn settings_are_translated_and_secrets_are_not_printed() {
         imported("schema.evolution=basic").unwrap().0.contains("create = true\nunknown_fields = \"add\"")
     );
     let (text, _) = imported("schema.evolution=basic\nfield.exclude.list=card").unwrap();
-    assert!(text.contains("create = true\nunknown_fields = \"add\"\nexclude = [\"card\"]"), "{text}");
+    assert!(text.contains("create = true\nunknown_fields = \"add\"\nexclude = [\"row.card\"]"), "{text}");
     assert!(
         imported("schema.evolution=basic\nfield.include.list=id").unwrap().1.contains("no column is added")
     );

@@ -12,6 +12,7 @@ mod envelopes;
 mod expressions;
 mod fixture;
 mod formats;
+mod generated_ids;
 mod heirs;
 mod laws;
 mod lock_order;

@@ -9,6 +9,7 @@ use oncesink_engine::{BadRecord, Reason};
 
 use super::sql::comment;
 use super::widen::TypeChange;
+use crate::config::exclusions::{Root, with_root};
 use crate::config::quoting::toml_key;
 use crate::convert::{ValueProducerKind, is_zero_date};
 use crate::decode::json;
@@ -36,6 +37,9 @@ const OTHER_MARKER: &str = "write NULL, send the one marker that the option null
 const ZERO_DATES: &str = "write NULL for MySQL's zero dates, set non_finite = \"null\" in the table mapping";
 const DEAD_LETTERS: &str = "set such records aside as dead letters, use on_bad_record = \"dead-letter\"";
 
+/// Takes the place of [`DEAD_LETTERS`] if no row would be written.
+const NOTHING_FITS: &str = "write any of the examined records, correct the mapping or the table";
+
 /// Removes the advice on values from the message of a bad record, for a report that prints it separately.
 pub fn without_advice(message: &str) -> &str {
     message.split_once(ADVICE_LABEL).map_or(message, |(cause, _)| cause)
@@ -52,13 +56,26 @@ pub(super) struct ColumnAdvice {
 
 impl ColumnAdvice {
     /// Adds the advice for another value. A value that a widening lets in needs nothing else.
-    pub(super) fn add(&mut self, other: Self) {
-        if other.widening.is_none() {
-            self.options.extend(other.options);
+    pub(super) fn add(&mut self, mut other: Self) {
+        if other.widening.is_some() {
+            other.options.clear();
         }
+        self.merge(other);
+    }
+
+    /// Adds the advice for several other values.
+    pub(super) fn merge(&mut self, other: Self) {
+        self.options.extend(other.options);
         self.widening =
             self.widening.take().into_iter().chain(other.widening).max_by_key(|change| change.rank);
         self.conversion = self.conversion.take().or(other.conversion);
+    }
+
+    /// Notes that every examined record of the table is bad, so that setting them aside would write nothing.
+    pub(super) fn rule_out_dead_letters(&mut self) {
+        if self.options.remove(DEAD_LETTERS) {
+            self.options.insert(NOTHING_FITS.to_owned());
+        }
     }
 
     /// Returns whether the script has a statement that is not a comment.
@@ -169,11 +186,35 @@ impl<T: Table> RowStep<'_, '_, T> {
         })
     }
 
+    /// Returns the advice for a generated column that takes a field by its name, although that field is mapped to
+    /// another column.
+    fn generated_column_advice(&self, index: usize) -> Option<String> {
+        let (mapping, behaviour) = (self.mapping, self.mapping.table.behaviour());
+        let (section, name) = (&mapping.section, &mapping.table.columns()[index].name);
+        let source = mapping.sources[index].as_ref()?;
+
+        let is_generated = behaviour.sequence_columns.contains(&index)
+            || (behaviour.columns_with_default.contains(&index)
+                && mapping.table.primary_key().contains(name));
+        let is_by_name = !section.columns.contains_key(name) && !mapping.key.contains(&index);
+        let readers =
+            mapping.sources.iter().flatten().flat_map(ColumnSource::each).filter(|other| *other == source);
+
+        (is_generated && is_by_name && readers.count() > 1).then(|| {
+            let entry = if mapping.is_parent() { name.clone() } else { with_root(Root::Row, name) };
+            format!("let the database generate {name}, set {}", section.excluded.line_with(&[entry]))
+        })
+    }
+
     /// Returns `None` if the row's value fits, or if there is nothing to add to its error.
     pub(super) fn advice(&self, row: &RowBuilder<'_>, index: usize) -> Option<ColumnAdvice> {
         let reason = row.encoded(self, index).err()?.reason;
         if self.big_endian_advice(index).is_some() {
             return None;
+        }
+
+        if let Some(option) = self.generated_column_advice(index) {
+            return Some(ColumnAdvice { options: [option].into(), ..ColumnAdvice::default() });
         }
 
         let mapping = self.mapping;

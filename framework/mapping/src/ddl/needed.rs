@@ -451,6 +451,7 @@ impl<T: Table> PlannedTables<T> {
         let mut rejected = RejectedFields::default();
         let mut router = RecordRouter::new(routes, arena);
         let mut row = RowBuilder::new(mapping, arena);
+        let (mut advice_by_column, mut has_fitting_row) = (BTreeMap::<_, ColumnAdvice>::new(), false);
         for record in records {
             // An error here means that the record is bad for a reason that no DDL removes.
             let _ = router.route(record, &mut |step| {
@@ -459,8 +460,11 @@ impl<T: Table> PlannedTables<T> {
                 }
                 row.build(step)
                     .or_else(|bad| if RowBuilder::is_readable_after(&bad) { Ok(()) } else { Err(bad) })?;
+
+                let mut needs_no_more = true;
                 for (index, column) in mapping.table.columns().iter().enumerate() {
                     let Some(advice) = step.advice(&row, index) else { continue };
+                    needs_no_more &= advice.has_statement();
                     if let Some(bad) = row.encoded(step, index).err().filter(|_| advice.has_statement()) {
                         self.removed_problems.insert((
                             mapping.table.display(),
@@ -470,8 +474,10 @@ impl<T: Table> PlannedTables<T> {
                     }
 
                     let name = format!("{}.{}", mapping.table.display(), column.name);
-                    self.advice.entry(name).or_default().add(advice);
+                    advice_by_column.entry(name).or_default().add(advice);
                 }
+                has_fitting_row |= needs_no_more;
+
                 let unmapped = row.unmapped_in_row();
                 rejected.follows_other_rows |= unmapped.is_empty();
                 if needs_columns && !unmapped.is_empty() {
@@ -493,6 +499,13 @@ impl<T: Table> PlannedTables<T> {
                 }
                 Ok(())
             });
+        }
+
+        for (name, mut advice) in advice_by_column {
+            if !has_fitting_row {
+                advice.rule_out_dead_letters();
+            }
+            self.advice.entry(name).or_default().merge(advice);
         }
         rejected
     }

@@ -42,7 +42,15 @@ pub(super) fn is_possible<T: Table>(mapping: &Mapping<T>) -> bool {
     };
 
     let stores_any = stores_new_fields(mapping) || section.flatten.is_some() || !mapping.cuts.is_empty();
-    section.excluded.bare_entries().any(|entry| stores_any || may_store(entry))
+    doubtful_entries(mapping).any(|entry| stores_any || may_store(entry))
+}
+
+/// Returns the bare entries, except those that keep a field out of a column whose numbers the database
+/// generates. The name of any other column may also be meant for a nested field, such as `profile.password`.
+fn doubtful_entries<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = &String> {
+    let (columns, generated) = (mapping.table.columns(), &mapping.table.behaviour().sequence_columns);
+    let is_generated = move |entry: &String| generated.iter().any(|column| columns[*column].name == *entry);
+    mapping.section.excluded.bare_entries().filter(move |entry| !is_generated(entry))
 }
 
 /// Returns whether a field that has no column is collected, or gets one.
@@ -56,7 +64,7 @@ fn stores_new_fields<T: Table>(mapping: &Mapping<T>) -> bool {
 pub(super) fn decisions<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {
     let entries_of = |mapping: &Mapping<T>| {
         let excluded = &mapping.section.excluded;
-        Vec::from_iter(excluded.bare_entries().map(|entry| SampledEntry::new(excluded, entry)))
+        Vec::from_iter(doubtful_entries(mapping).map(|entry| SampledEntry::new(excluded, entry)))
     };
     let mut entries =
         Vec::from_iter(topic.sections.iter().map(|one| one.mapping().map(entries_of).unwrap_or_default()));

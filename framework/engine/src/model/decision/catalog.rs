@@ -392,7 +392,8 @@ decisions! {
         scope: Mapping,
         situation: "An entry of `exclude` does not begin with `row.` or `value.`, and matches no field of \
             the records that `check` or a start samples. A stored field has its name, but in another case or \
-            at a deeper level. A sink that is already running only warns. `check` and `run` warn about any \
+            at a deeper level. The exact name of a serial, identity or auto-increment column is exempt. A \
+            sink that is already running only warns. `check` and `run` warn about any \
             other entry that only resembles a sampled field.",
         options: ["exclude"],
         answers: [
