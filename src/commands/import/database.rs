@@ -90,6 +90,9 @@ fn target(
     draft.kind = kind;
 
     let mut given = parameters(query)?;
+    if url.starts_with("jdbc:mariadb:") {
+        name_mariadb_ssl_mode(&mut given);
+    }
     let schema = match kind {
         "postgres" => given.get("currentSchema").and_then(|path| path.split(',').next()).unwrap_or("public"),
         "mysql" => address.trim_start_matches('/').split_once('/').map_or("", |(_, database)| database),
@@ -264,6 +267,19 @@ fn translate_mysql_zone(given: &mut JdbcParameters, draft: &mut ConfigDraft) -> 
             "{FORCE_ZONE} gives the sessions the worker's time zone; name it in connectionTimeZone"
         )),
     }
+}
+
+/// Unlike MySQL's driver, MariaDB's verifies the server with `useSSL=true`, unless another parameter prevents it.
+fn name_mariadb_ssl_mode(given: &mut JdbcParameters) {
+    let flags = ["useSSL", "trustServerCertificate", "disableSslHostnameVerification"];
+    let mode = match flags.map(|name| flag(given, name)) {
+        [None, ..] => return,
+        [Some(false), ..] => "disable",
+        [_, Some(true), _] => "trust",
+        [_, _, Some(true)] => "verify-ca",
+        _ => "verify-full",
+    };
+    given.entry("sslMode".to_owned()).or_insert_with(|| mode.to_owned());
 }
 
 fn mysql(given: &mut JdbcParameters) -> Vec<(&'static str, String)> {

@@ -76,10 +76,9 @@ impl TransformChain {
 const CHANGED: &str = "it must read a field or a header of the original record, which no earlier transform has \
     computed or changed";
 
-/// Returns the names along the path to the field. Aiven separates them with dots.
+/// Returns the names along the path to the field. For Aiven, a dot is part of the one name.
 fn aiven_names(options: &mut TransformOptions<'_>) -> Vec<String> {
-    let field = options.get("field.name").filter(|field| !field.is_empty());
-    field.iter().flat_map(|field| field.split('.')).map(str::to_owned).collect()
+    Vec::from_iter(options.get("field.name").filter(|field| !field.is_empty()))
 }
 
 /// Does the same for Confluent, where only a JSON path such as `$["a"]["b"]` or `$.a.b` has several names.

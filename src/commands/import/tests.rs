@@ -540,3 +540,16 @@ fn defaults_replace_nulls_unless_every_step_keeps_them() {
         assert_eq!(text.contains("schema_defaults = true"), replaces, "{more}");
     }
 }
+
+#[test]
+fn use_ssl_verifies_the_server_only_for_the_driver_of_mariadb() {
+    for (url, mode) in [
+        ("mysql://db/shop?useSSL=true", "REQUIRED"),
+        ("mariadb://db/shop?useSSL=true", "VERIFY_IDENTITY"),
+        ("mariadb://db/shop?useSSL=true&trustServerCertificate=true", "REQUIRED"),
+        ("mariadb://db/shop?useSSL=true&disableSslHostnameVerification=true", "VERIFY_CA"),
+    ] {
+        let (text, _) = imported(&format!("connection.url=jdbc:{url}")).unwrap();
+        assert!(text.contains(&format!("?ssl-mode={mode}")), "{url}: {text}");
+    }
+}

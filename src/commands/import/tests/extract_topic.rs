@@ -18,7 +18,7 @@ fn the_field_becomes_a_placeholder() {
     for (more, table) in [
         ("table.name.format=ev_${topic}\ne.type=C$Value\ne.field=type", "ev_${value.type}"),
         ("table.name.format=ev_${topic}\ne.type=C$Value\ne.field=a.b", r#"ev_${value."a.b"}"#),
-        ("table.name.format=ev_${topic}\ne.type=A$Value\ne.field.name=a.b", "ev_${value.a.b}"),
+        ("table.name.format=ev_${topic}\ne.type=A$Value\ne.field.name=a.b", "ev_${value.\"a.b\"}"),
         ("table.name.format=s.${topic}\ne.type=C$Key", "s.${key}"),
         ("table.name.format=s.${topic}\ne.type=A$Key\ne.field.name=kind", "s.${key.kind}"),
         ("table.name.format=${topic}.orders\ne.type=C$Header\ne.field=tenant", "${header.tenant}.orders"),
