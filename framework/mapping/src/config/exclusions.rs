@@ -224,6 +224,11 @@ impl Exclusions {
         self.find(root, path, |field| field.has_root)
     }
 
+    /// Like [`Exclusions::at`], but without the entry `value.*`.
+    pub(crate) fn at_named(&self, root: Root, path: &[Cow<'_, str>]) -> Exclusion {
+        self.find(root, path, |field| !field.is_inverted)
+    }
+
     fn find(&self, root: Root, path: &[Cow<'_, str>], counts: fn(&ExcludedField) -> bool) -> Exclusion {
         if self.is_empty() {
             return Exclusion::default();

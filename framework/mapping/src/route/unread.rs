@@ -11,6 +11,7 @@
 
 pub(crate) mod counter;
 mod exclusions;
+mod hidden_rows;
 mod path_cache;
 mod report;
 mod treatment;
@@ -64,6 +65,7 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
         {
             let search = around_rows.insert(Search::new(self, value, false));
             search.search_value();
+            search.search_hidden_rows();
             search.reject_unknown_fields()?;
         }
 

@@ -66,6 +66,7 @@ mod envelopes;
 mod exclusions;
 mod flattened;
 mod guesses;
+mod hidden_rows;
 mod iso_times;
 mod key_fields;
 mod keys;

@@ -81,7 +81,8 @@ decisions! {
             condition reads only the field that it tests, and nothing below it. Nulls, empty arrays, skipped \
             records, deletes and the metadata of change events are exempt. So are the attributes of a \
             CloudEvent that has `specversion`, and the rest of an array from which a path selects an \
-            element, unless you set `unknown_fields = \"error\"` explicitly. Any explicit `unknown_fields` \
+            element, unless you set `unknown_fields = \"error\"` explicitly or the array is on the path in \
+            `rows`. Any explicit `unknown_fields` \
             applies to unread fields too. However, its column can miss the rest of an object that a \
             condition or another mapping reads, and the decision is then still needed.",
         options: ["columns", "exclude"],
@@ -90,8 +91,9 @@ decisions! {
                 => "Its column gets the value.",
             "List `\"value.*\"` or the object around the field in `exclude`. The message offers neither \
                 if it would empty a flattened column, or hide the fields of other rows."
-                => "The rows are written without it, and without future fields in that place. An entry that \
-                    covers the path in `rows` also accepts records that lack the rows. Earlier builds did \
+                => "The rows are written without it, and without future fields in that place. An object that \
+                    covers the path in `rows` also accepts records that lack the rows. `\"value.*\"` does not \
+                    cover their objects and arrays, nor the rest of an array on that path. Earlier builds did \
                     this.",
             "List only the field in `exclude`."
                 => "The rows are written without it. Each further field needs another decision. Earlier \

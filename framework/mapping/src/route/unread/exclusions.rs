@@ -8,7 +8,7 @@
 use std::borrow::Cow;
 
 use oncesink_engine::internal::names;
-use oncesink_engine::internal::path::Path;
+use oncesink_engine::internal::path::{Path, element_index};
 
 use super::{Search, starts_with};
 use crate::config::FieldPath;
@@ -119,7 +119,10 @@ impl<T: Table> Search<'_, '_, T> {
     /// Returns the widest harmless entry of a mapping for the field at a path.
     fn lasting_entry(&self, mapping: &Mapping<T>, path: &[String]) -> Option<String> {
         // The field may be the rows under another name, and a wide entry would hide that for good.
-        if self.facts().may_have_moved_rows {
+        let is_beside_position = |(last, above): (&String, &[String])| {
+            !self.is_in_row && element_index(last).is_some() && self.leads_to_rows(above)
+        };
+        if self.facts().may_have_moved_rows || path.split_last().is_some_and(is_beside_position) {
             return self.exact_entry(path);
         }
         if !self.is_in_row && self.can_exclude_all_around(mapping) {
@@ -160,8 +163,10 @@ impl<T: Table> Search<'_, '_, T> {
     /// Returns whether the lasting entry for a field also drops rows that a producer moves to another path.
     fn may_hide_rows(&self, path: &[String]) -> bool {
         let mut rows = self.step.input.mappings().filter_map(|(_, mapping)| mapping.section.rows.as_ref());
-        (!self.is_in_row && self.can_exclude_all_around(self.step.mapping))
-            || (self.begins_at_value() && path.len() > 1 && rows.any(|rows| starts_with(rows, &path[..1])))
+        (self.is_in_row || !self.can_exclude_all_around(self.step.mapping))
+            && self.begins_at_value()
+            && path.len() > 1
+            && rows.any(|rows| starts_with(rows, &path[..1]))
     }
 
     /// Returns whether a mapping would leave the field at a path unread, in a record of the same shape.

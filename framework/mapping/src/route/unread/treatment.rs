@@ -123,7 +123,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
     }
 
     /// The columns of a table that does not exist yet are unknown, so they may store anything.
-    fn is_stored_whole(&self) -> bool {
+    pub(super) fn is_stored_whole(&self) -> bool {
         let input = self.step.input;
         let stores_value = |mapping: &Mapping<T>| mapping.stores_whole_value() && input.has_rows_for(mapping);
 
@@ -205,7 +205,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
 
 /// Returns whether a field holds data. An empty object does only if its schema declares a record, such as a
 /// member of a `oneof` that has no fields.
-fn holds_data(node: JsonNode<'_>) -> bool {
+pub(super) fn holds_data(node: JsonNode<'_>) -> bool {
     match node.raw.strip_prefix('{') {
         Some(rest) if rest.trim_ascii_start() == "}" => node.schema.is_some_and(|of| of.fields().is_some()),
         _ => !json::is_null_or_empty_array(node.raw),
