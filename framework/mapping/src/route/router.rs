@@ -16,6 +16,7 @@ use super::envelopes::Payloads;
 use super::moved::{Miss, MissCause};
 use super::step::{Inference, RecordResult, RoutedValue, RowAction, RowStep};
 use super::topic::{TableRoute, TopicRoutes};
+use crate::config::FieldTest;
 use crate::config::template::TableName;
 use crate::config::{CsvFields, FilterInput};
 use crate::decode::arena::RecordArena;
@@ -496,22 +497,34 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         if self.tests_absence { self.match_without_zero_times(input) } else { Ok(()) }
     }
 
-    /// Gives a value that no mapping writes to those that only a zero time keeps from taking it. If another
-    /// mapping writes the value, that one may be meant for such times, and the row would be written twice.
+    /// Gives a value to the mappings that only a zero time keeps from taking it. If another mapping that tests
+    /// the same field writes the value, that one may be meant for such times, and the row would be written twice.
     #[inline(never)]
     fn match_without_zero_times(&mut self, input: FilterInput<'_, 'b>) -> Result<(), RecordError> {
         let sections = &self.topic.sections;
-        let reached = match self.matched.first() {
-            Some(first) if sections[*first].mapping().is_some() => return Ok(()),
-            skip => skip.copied().unwrap_or(sections.len()),
-        };
+        let writers = self.matched.iter().take_while(|index| sections[**index].mapping().is_some()).count();
+        let reached = self.matched.get(writers).copied().unwrap_or(sections.len());
+        let matched_before = self.matched.len();
 
-        let mut takers = 0;
         for (index, section) in self.topic.among(&self.candidates).take_while(|(index, _)| *index < reached) {
-            if section.takes_without_zero_times(input)? {
-                self.matched.insert(takers, index);
-                takers += 1;
+            let writers = &self.matched[..writers];
+            let is_tested_by_writer = |test: FieldTest<'_>| {
+                test.fails_for_zero_time(input)
+                    && writers
+                        .iter()
+                        .any(|other| sections[*other].when().field_paths().any(|path| path == test.path))
+            };
+
+            if !writers.contains(&index)
+                && section.takes_without_zero_times(input)?
+                && !section.when().tests().any(is_tested_by_writer)
+            {
+                self.matched.push(index);
             }
+        }
+
+        if self.matched.len() > matched_before {
+            self.matched.sort_unstable();
         }
         Ok(())
     }

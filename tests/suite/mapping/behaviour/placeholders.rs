@@ -14,6 +14,7 @@ cases!(
     marker_dates_and_minus_one_need_a_decision,
     zero_time_meets_exists_false_if_nothing_else_writes_it,
     zero_time_stays_with_the_mapping_that_takes_it,
+    zero_time_is_not_hidden_by_a_history,
     zero_time_keeps_a_row_in_a_filtered_copy,
     zero_time_never_deletes_or_skips_by_its_absence,
 );
@@ -225,6 +226,17 @@ fn zero_time_stays_with_the_mapping_that_takes_it() -> Case {
     )
     .rows("SELECT id FROM t", ["1"])
     .rows("SELECT id FROM archive ORDER BY id", ["2", "3"])
+}
+
+fn zero_time_is_not_hidden_by_a_history() -> Case {
+    let history = "table = 'history', mode = 'upsert', delete = 'none', unknown_fields = 'ignore'";
+    Case::variants(
+        "CREATE TABLE t (id integer PRIMARY KEY); CREATE TABLE history (id integer PRIMARY KEY)",
+        &[("t", &format!("{{ {LIVE} }}, {{ {history} }}"))],
+        &marked(&TIMES),
+    )
+    .rows("SELECT id FROM t ORDER BY id", ["1", "2"])
+    .rows("SELECT id FROM history ORDER BY id", ["1", "2", "3"])
 }
 
 fn zero_time_never_deletes_or_skips_by_its_absence() -> Case {
