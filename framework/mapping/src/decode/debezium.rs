@@ -12,6 +12,10 @@ use super::object::Object;
 use super::{json, json_merge};
 use crate::value::Value;
 
+/// The advice that makes Postgres log whole rows, with the case in which it would stop the source's writes.
+pub(crate) const FULL_IDENTITY: &str = "REPLICA IDENTITY FULL on the source table (on Postgres 18, not if it has a \
+    virtual or unpublished generated column, because its updates would then fail)";
+
 /// The field that says whether a flattened event is a delete.
 pub(crate) const DELETED: &str = "__deleted";
 

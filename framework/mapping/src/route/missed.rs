@@ -12,6 +12,7 @@ use oncesink_engine::internal::path::Path;
 use super::step::{RecordResult, RoutedValue, RowAction, RowStep, StepKind};
 use super::topic::{TableRoute, TopicRoutes};
 use crate::config::{FieldPath, FilterInput, RecordFilter, TruncateAction};
+use crate::decode::debezium::FULL_IDENTITY;
 use crate::decode::debezium::{ChangeEvent, DELETED};
 use crate::decode::document::{Document, RowLocation};
 use crate::decode::error::RecordError;
@@ -226,7 +227,7 @@ impl<T: Table> RowStep<'_, '_, T> {
 
         let message = format!(
             "a field that a condition tests is missing, null, 0 or empty in this delete event, which cannot \
-             be applied by its key alone: {obstacle}. Set REPLICA IDENTITY FULL on the source table, or \
+             be applied by its key alone: {obstacle}. Set {FULL_IDENTITY}, or \
              filter on the key. To ignore the deletes of this mapping, which leaves their rows in the table, \
              set delete_events = \"skip\""
         );

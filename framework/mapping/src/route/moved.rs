@@ -16,13 +16,14 @@ use super::missed::{is_blank, is_in_flat_row, tests_operation};
 use super::step::{RoutedValue, RowAction, RowStep, StepKind};
 use super::topic::{TableRoute, TopicRoutes};
 use crate::config::{FieldPath, FieldTest, FilterInput, MovedRowsAction, RecordFilter};
+use crate::decode::debezium::FULL_IDENTITY;
 use crate::decode::debezium::{ChangeEvent, is_unavailable};
 use crate::decode::document::RowLocation;
 use crate::decode::error::RecordError;
 use crate::map::mapping::Mapping;
 use crate::table::column::Table;
 
-const ANSWERS: &str = "To delete such rows, set moved_rows = \"remove\", which needs one source row for each \
+pub(super) const ANSWERS: &str = "To delete such rows, set moved_rows = \"remove\", which needs one source row for each \
     record key, and REPLICA IDENTITY FULL to test large values. To leave them, set moved_rows = \"keep\"";
 
 /// Returns the message for an event outside the filter whose row exists.
@@ -314,9 +315,11 @@ impl<'b, T: Table> RoutedValue<'_, 'b, T> {
             MissCause::Placeholder => {
                 step.doubt(
                     Decision::UntestedValue,
-                    "a field that when tests has Debezium's placeholder for an unchanged large value. Set REPLICA \
-                     IDENTITY FULL on the source table, update the row there, and skip this event. To test the \
-                     placeholder instead, which can lose updates and removes no row, set moved_rows = \"keep\"",
+                    &format!(
+                        "a field that when tests has Debezium's placeholder for an unchanged large value. Set \
+                         {FULL_IDENTITY}, update the row there, and skip this event. To test the placeholder \
+                         instead, which can lose updates and removes no row, set moved_rows = \"keep\""
+                    ),
                 );
                 None
             }

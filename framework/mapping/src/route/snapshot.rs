@@ -3,6 +3,7 @@
 
 use oncesink_engine::internal::Decision;
 
+use crate::map::key_fields::SOURCE_TABLE;
 use crate::route::step::{RowAction, RowStep, StepKind};
 use crate::table::column::Table;
 use crate::value::Value;
@@ -79,7 +80,22 @@ impl<T: Table> RowStep<'_, '_, T> {
 
     /// Returns whether this is the first event of its table in an initial or a blocking snapshot.
     pub(crate) fn begins_snapshot(&self) -> bool {
-        matches!(self.snapshot_mark(), Some("first" | "first_in_data_collection"))
+        match self.snapshot_mark() {
+            Some("first") => true,
+            // In a shared topic, the snapshots of other tables precede even the first one of this table.
+            Some("first_in_data_collection") => !self.may_share_topic(),
+            _ => false,
+        }
+    }
+
+    /// Returns whether the topic seems to have the events of several source tables.
+    fn may_share_topic(&self) -> bool {
+        let section = &self.mapping.section;
+        let is_routed = self.input.key.as_ref().is_ok_and(|key| key.has_field(SOURCE_TABLE));
+        let source_table = self.metadata(&["source", "table"], &["__table", "__source_table"]);
+
+        (is_routed || section.table_pattern.is_some() || !section.when.is_empty())
+            && source_table.is_none_or(|table| self.input.record.topic().rsplit('.').next() != Some(table))
     }
 
     pub(super) fn operation(&self) -> Option<&str> {

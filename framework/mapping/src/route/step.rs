@@ -9,6 +9,7 @@ use super::doubt::Doubt;
 use super::moved::Miss;
 use super::tombstones::deletes_by_tombstone;
 use super::topic::{TableRoute, TopicRoutes};
+use crate::config::TableMappingSection;
 use crate::config::{FieldPath, FilterInput, NullRowsAction, RecordFilter, TruncateAction};
 use crate::decode::arena::RecordArena;
 use crate::decode::debezium::ChangeEvent;
@@ -131,7 +132,13 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         if self.matched.is_empty() && !self.misses.iter().any(|miss| self.settles_event(miss)) {
-            return self.topic.handle_unmatched(self.record, self.value, self.key.as_ref().ok());
+            let is_outside_filter = !self.misses.is_empty();
+            return self.topic.handle_unmatched(
+                self.record,
+                self.value,
+                self.key.as_ref().ok(),
+                is_outside_filter,
+            );
         }
 
         for (position, (section, mapping)) in self.mappings().enumerate() {
@@ -240,13 +247,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
             ChangeEvent::Truncate => match mapping.section.truncate {
                 Some(TruncateAction::Apply) => Some((RowAction::Truncate, None)),
                 Some(TruncateAction::Skip) => None,
-                None => {
-                    return Err(RecordError::undecided(
-                        Decision::Truncate,
-                        "the source's table was truncated. To keep the rows of this table, set truncate = \"skip\". \
-                         If it has no other source, set truncate = \"apply\", which deletes all its rows",
-                    ));
-                }
+                None => return Err(undecided_truncate(&mapping.section, self.record)),
             },
             ChangeEvent::Delete(_) | ChangeEvent::Other => None,
         })
@@ -429,6 +430,22 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         }
         Some(outer)
     }
+}
+
+/// Offers `apply` only if it is not known to be refused.
+#[cold]
+fn undecided_truncate(section: &TableMappingSection, record: &Record<'_>) -> RecordError {
+    let may_apply = record.partition() == 0 && section.soft.is_none() && section.newer.is_none();
+    let other_answer = match may_apply {
+        true => {
+            ". If the topic has only one partition, and the table has no other source, set truncate = \"apply\", \
+             which deletes all its rows"
+        }
+        false => ", and delete the rows that the source no longer has",
+    };
+
+    let message = "the source's table was truncated. To keep the rows of this table, set truncate = \"skip\"";
+    RecordError::undecided(Decision::Truncate, format!("{message}{other_answer}"))
 }
 
 fn not_rows(path: &[String]) -> RecordError {

@@ -354,6 +354,7 @@ impl<T: Table> TopicRoutes<T> {
         record: &Record<'_>,
         value: Option<&Document<'b>>,
         key: Option<&RecordKey<'b>>,
+        is_outside_filter: bool,
     ) -> RecordResult {
         let event = value.filter(|_| self.is_debezium()).and_then(|value| ChangeEvent::read(value, key).ok());
         if matches!(event, Some(ChangeEvent::Other)) {
@@ -368,6 +369,10 @@ impl<T: Table> TopicRoutes<T> {
             Some(tool) => &format!(
                 "Correct the condition, or add a mapping. Skipping an event of {tool} can hide a change, so see \
                  {CHANGES_THAT_A_COPY_MISSES}"
+            ),
+            _ if is_outside_filter => &format!(
+                "It is outside the filter of a copy, whose table may have its row. {}",
+                super::moved::ANSWERS
             ),
             _ if is_delete => &format!(
                 "It is a delete, which can lack the old values of its row. See {FILTERING_CHANGE_EVENTS}"

@@ -44,6 +44,7 @@ use oncesink_engine::{BadRecord, Reason};
 use self::nulls::NullCause;
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
 use crate::decode::arena::RecordArena;
+use crate::decode::debezium::FULL_IDENTITY;
 use crate::decode::error::RecordError;
 use crate::decode::object::{FieldValue, ObjectReader};
 use crate::decode::schema::Schema;
@@ -411,8 +412,9 @@ fn reject_column<T: Table>(step: &RowStep<'_, '_, T>, column: usize, error: Reco
 /// Returns the error for a delete whose key may be a placeholder, so that it could remove the wrong row.
 #[cold]
 fn placeholder_key_error() -> RecordError {
-    let message = "a key column in the event's before field is 0 or empty, which the source also sends \
-         for an unknown value; set REPLICA IDENTITY FULL on the source table, and add the key columns \
-         to message.key.columns in the source connector";
+    let message = format!(
+        "a key column in the event's before field is 0 or empty, which the source also sends for an unknown value; \
+         set {FULL_IDENTITY}, and add the key columns to message.key.columns in the source connector"
+    );
     RecordError::new(Reason::NoKey, message)
 }

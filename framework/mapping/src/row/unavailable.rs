@@ -7,6 +7,7 @@ use oncesink_engine::Reason;
 use oncesink_engine::internal::{Decision, names};
 
 use super::RowBuilder;
+use crate::decode::debezium::FULL_IDENTITY;
 use crate::decode::debezium::{
     PLACEHOLDER, find_unavailable, is_unavailable, may_be_unavailable, mentions_unavailable,
 };
@@ -163,7 +164,7 @@ impl<T: Table> RowStep<'_, '_, T> {
         };
         format!(
             "{}: {} has Debezium's placeholder for an unchanged large value, which would overwrite that value. Set \
-             REPLICA IDENTITY FULL on the source table, update the row there and skip this record, or {other_answer}",
+             {FULL_IDENTITY}, update the row there and skip this record, or {other_answer}",
             self.mapping.table.display(),
             names::field(field)
         )

@@ -6,16 +6,20 @@ use oncesink_engine::{BadRecord, Batch, Reason, Record};
 
 use crate::batch::encode::TopicMappings;
 use crate::decode::arena::RecordArena;
+use crate::decode::debezium::FULL_IDENTITY;
 use crate::dialect::mode::Mode;
 use crate::route::step::RowAction;
 use crate::row::records::RecordReader;
 use crate::table::column::Table;
 
-const PLACEHOLDER: &str = ", and the event cannot create it, because it has Debezium's placeholder for an unchanged large value. \
-     This happens if a key was changed, if a row entered a filter, or if Debezium resends an update of a row that \
-     was deleted later. To prevent that, set REPLICA IDENTITY FULL on the source table. If the source still has \
-     the row, then update it there, so that Debezium sends it whole. Skip the event only after that, because the \
-     row would otherwise be lost";
+fn describe_placeholder() -> String {
+    format!(
+        ", and the event cannot create it, because it has Debezium's placeholder for an unchanged large value. This \
+         happens if a key was changed, if a row entered a filter, or if Debezium resends an update of a row that was \
+         deleted later. To prevent that, set {FULL_IDENTITY}. If the source still has the row, then update it there, \
+         so that Debezium sends it whole. Skip the event only after that, because the row would otherwise be lost"
+    )
+}
 
 impl<T: Table> TopicMappings<T> {
     /// Adds to each error about the missing row of an upsert why the record could not insert that row.
@@ -46,8 +50,10 @@ impl<T: Table> TopicMappings<T> {
                 return Ok(());
             }
             if row.is_partial {
-                explained =
-                    Some(BadRecord { message: format!("{}{PLACEHOLDER}", bad.message), ..bad.clone() });
+                explained = Some(BadRecord {
+                    message: format!("{}{}", bad.message, describe_placeholder()),
+                    ..bad.clone()
+                });
             } else if let Some(column) = row.omitted_required {
                 let error = explained.insert(mapping.missing_field_error(record, column));
                 error.message += ". Such a record can only update a row, and no row has this key";

@@ -11,6 +11,7 @@ use super::error::TypeError;
 use super::scalar::{Scalar, exact_double};
 use super::unchanged;
 use crate::convert::ConversionContext;
+use crate::decode::debezium::FULL_IDENTITY;
 use crate::decode::debezium::{is_unavailable, may_be_unavailable};
 use crate::decode::document::Document;
 use crate::decode::object::FieldValue;
@@ -106,8 +107,10 @@ impl<'e, 'b> ValueDeserializer<'e, 'b> {
         }
         Err(TypeError::new(
             Reason::WrongType,
-            "found Debezium's placeholder for an unchanged value; give the field the type MaybeUnchanged, \
-             or set REPLICA IDENTITY FULL on the source table",
+            format!(
+                "found Debezium's placeholder for an unchanged value; give the field the type MaybeUnchanged, \
+                 or set {FULL_IDENTITY}"
+            ),
         ))
     }
 

@@ -83,6 +83,7 @@ mod null_objects;
 mod nulls;
 mod numbers;
 mod omitted_nulls;
+mod one_round;
 mod own_marks;
 mod paths;
 mod placeholders;

@@ -181,3 +181,24 @@ async fn a_snapshot_that_starts_again_is_logged() {
     let offsets = log.split("a new snapshot starts at offset ").skip(1).map(|rest| &rest[..1]);
     assert_eq!(Vec::from_iter(offsets), ["2", "4", "5"], "{log}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_first_snapshot_of_a_shared_topic_is_no_new_one() {
+    let mut pipeline = pipeline::<Sqlite>().await;
+    pipeline
+        .schema
+        .execute("CREATE TABLE c_a (id integer PRIMARY KEY); CREATE TABLE c_b (id integer PRIMARY KEY)")
+        .await;
+    pipeline.sink_lines = "table = { format = 'debezium', table = 'c_${value.source.table}' }".into();
+    let read = |(table, mark): (&str, &str)| {
+        let event =
+            json!({ "op": "r", "after": { "id": 1 }, "source": { "table": table, "snapshot": mark } });
+        tombstone(&json!(1)).value(event.to_string())
+    };
+    let snapshot = [("a", "first"), ("b", "first_in_data_collection")].map(read);
+    pipeline.kafka.produce(&pipeline.topic, [snapshot.clone(), snapshot].concat()).await;
+
+    let log = pipeline.cli("run --until-end").await.err;
+    let offsets = log.split("a new snapshot starts at offset ").skip(1).map(|rest| &rest[..1]);
+    assert_eq!(Vec::from_iter(offsets), ["2"], "{log}");
+}

@@ -7,6 +7,7 @@ use oncesink_engine::{BadRecord, Reason, Record};
 use super::{ColumnExpression, ParsedExpression};
 use crate::config::{TableMappingSection, UNSUPPORTED_EXPRESSION};
 use crate::declared::{DeclaredTable, TableFactory};
+use crate::decode::debezium::FULL_IDENTITY;
 use crate::map::mapping::Mapping;
 use crate::table::column::{AcceptedValueKind, Column, Table};
 
@@ -160,7 +161,7 @@ impl<T: Table> Mapping<T> {
                 && parameters.clone().any(&has_value)
             {
                 let fix = if is_partial {
-                    "If the source omitted it as a large value, set REPLICA IDENTITY FULL on the source table"
+                    &format!("If the source omitted it as a large value, set {FULL_IDENTITY}")
                 } else {
                     "Set optional = true in columns.<parameter> to pass NULL instead"
                 };

@@ -616,7 +616,7 @@ pub(super) fn case(decision: Decision) -> Case {
             line    {"key":1,"value":{"n":2,"body":"__debezium_unavailable_value"}}
             provoke 0
         "#, &[r#"
-            says    <<Set REPLICA IDENTITY FULL on the source table, update the row there and skip this record>>
+            says    <<Set REPLICA IDENTITY FULL on the source table .*?, update the row there and skip this record>>
             forget
             line    {"key":1,"value":{"n":2,"body":"long"}}
             prints  {"table":"t","upsert":{"id":1,"doc":{"n":2,"body":"long"}}}
