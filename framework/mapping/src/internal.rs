@@ -60,7 +60,7 @@ pub mod replica {
 
 /// What a connector needs for the time zone of its sessions.
 pub mod time_zone {
-    pub use crate::map::time_zone::{statement_may_use_zone, table_may_use_zone};
+    pub use crate::map::time_zone::{statement_may_use_zone, table_may_use_zone, zone_may_stop_table};
     pub use crate::table::object::Computation;
     pub use crate::value::session_zone::{DatabaseZone, SessionZone};
 }

@@ -58,11 +58,11 @@ impl TargetOption {
                 ));
             }
         };
-        let Some(option) = zone.option.as_ref().filter(|_| !zone.is_guess()) else {
+        let Some(option) = &zone.option else {
             return Some(format!(
                 "{}, which matters to defaults and triggers. {}",
                 zone.describe(),
-                zone.advice()
+                zone.advice(false)
             ));
         };
         let option = format!("session_time_zone = {}", toml_string(option.name()));

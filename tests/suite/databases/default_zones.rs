@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::time_zones::{INSTANT, hours_ahead, instants, produce, with_table};
 use crate::harness::{
-    CommandOutput, Folder, Mysql, TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline, command_output,
+    CommandOutput, Mysql, TIMEOUT, TestDatabase, TestDatabaseServer, TestPipeline, command_output,
     postgres_config,
 };
 
@@ -141,22 +141,64 @@ async fn a_process_reads_the_zone_again_after_a_reload() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn the_zone_of_the_log_is_called_a_guess_if_the_login_fails() {
-    let (_server, pipeline) = on_postgres("UTC", "Europe/Berlin", &[]).await;
-    pipeline.schema.execute(&format!("ALTER ROLE s_{} CONNECTION LIMIT 1", pipeline.schema.name())).await;
+async fn a_table_waits_for_the_zone_if_the_login_fails() {
+    let (_server, mut pipeline) = on_postgres("Asia/Tokyo", "UTC", &[]).await;
+    let limit = |count: i32| format!("ALTER ROLE s_{} CONNECTION LIMIT {count}", pipeline.schema.name());
+    let (one_connection, any_connections) = (limit(1), limit(-1));
+    pipeline.schema.execute(&one_connection).await;
 
     let checked = pipeline.cli("check").await;
-    assert!(checked.err.contains("guessed from log_timezone"), "{}", checked.err);
-    let stop = stop_of(checked);
-    assert!(stop.contains("may be Europe/Berlin (a guess from log_timezone)"), "{stop}");
+    assert!(
+        checked.code == 3 && checked.out.contains("set the target's session_time_zone"),
+        "{}",
+        checked.out
+    );
 
-    // A guess is not written into a new file.
-    let folder = Folder::with_password_of(&pipeline.url);
-    let (topic, brokers, url) = (&pipeline.topic, &pipeline.brokers, &pipeline.url);
-    folder
-        .assert_output(&format!("oncesink init {topic} --brokers {brokers} --target '{url}'"), 0, "a guess")
+    let sink = pipeline.run();
+    sink.wait_for_line(|line| line.text.contains("stores the current time without a zone"), TIMEOUT).await;
+    pipeline.schema.execute(&any_connections).await;
+    sink.wait_for_line(|line| line.text.contains(TOKYO), TIMEOUT).await;
+    drop(sink);
+
+    // A default that can only cause a warning does not wait.
+    pipeline.schema.execute("CREATE TABLE dated (id integer, day text DEFAULT to_char(now(), 'DD'))").await;
+    pipeline.schema.execute_as_root(&format!("GRANT ALL ON dated TO s_{}", pipeline.schema.name())).await;
+    pipeline.schema.execute(&one_connection).await;
+    pipeline.sink_lines = "table.table = 'dated'".into();
+    let checked = pipeline.cli("check").await;
+    assert!(!checked.out.contains("stores the current time without a zone"), "{}", checked.out);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn the_last_zone_is_kept_if_the_login_fails() {
+    let (_server, pipeline) = on_postgres("Asia/Tokyo", "UTC", &[]).await;
+    let store = oncesink::postgres::Postgres::new(postgres_config(&pipeline.url), "g").unwrap();
+    assert_eq!(store.other_time_zone().await.unwrap().unwrap().name, "Asia/Tokyo");
+
+    let loaded = || pipeline.schema.texts("SELECT pg_conf_load_time()::text");
+    let before = loaded().await;
+    pipeline.schema.execute(&format!("ALTER ROLE s_{} CONNECTION LIMIT 1", pipeline.schema.name())).await;
+    pipeline.schema.execute("SELECT pg_reload_conf()").await;
+    eventually(TIMEOUT, || async { (loaded().await != before).then_some(()) }).await;
+
+    let zone = eventually(TIMEOUT, || async { store.other_time_zone().await.ok() }).await;
+    assert_eq!(zone.unwrap().name, "Asia/Tokyo");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_warns_of_a_shifted_time_on_an_empty_topic() {
+    let mut pipeline = TestPipeline::<Schema>::create("zone", 1).await;
+    pipeline.schema.execute("CREATE TABLE t (a text, made timestamp DEFAULT now())").await;
+    pipeline.url = pipeline.schema.account("secret").await;
+    pipeline
+        .schema
+        .execute(&format!("ALTER ROLE s_{} SET timezone = 'Asia/Tokyo'", pipeline.schema.name()))
         .await;
-    assert!(!folder.read("oncesink.toml").contains("session_time_zone"));
+    pipeline.sink_lines = "table.table = 't'".into();
+
+    let report = pipeline.cli("check").await.assert_success();
+    assert!(report.contains("decision shifted_time") && report.contains(TOKYO), "{report}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

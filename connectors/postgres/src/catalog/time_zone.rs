@@ -2,9 +2,11 @@
 //!
 //! That zone may cost a login, so it is read only for SQL that can depend on it.
 
-use oncesink_engine::SinkError;
+use oncesink_engine::{Class, Failure, SinkError};
 use oncesink_sql::internal::replica::TableObject;
-use oncesink_sql::internal::time_zone::{Computation, statement_may_use_zone, table_may_use_zone};
+use oncesink_sql::internal::time_zone::{
+    Computation, statement_may_use_zone, table_may_use_zone, zone_may_stop_table,
+};
 use oncesink_sql::plan::TableMappingSection;
 use sqlx::AssertSqlSafe;
 
@@ -49,7 +51,9 @@ pub(crate) async fn with_time_zone(
     if !table_may_use_zone(&table, options, &computations) {
         return Ok(table);
     }
-    with_other_zone(tx, table, computations).await
+
+    let is_needed = zone_may_stop_table(&table, options, &computations);
+    with_other_zone(tx, table, computations, is_needed).await
 }
 
 /// Does the same for a custom statement.
@@ -61,15 +65,30 @@ pub(crate) async fn statement_with_time_zone(
     if !statement_may_use_zone(sql) {
         return Ok(table);
     }
-    with_other_zone(tx, table, Vec::new()).await
+    with_other_zone(tx, table, Vec::new(), false).await
 }
 
+/// Unless the zone `is_needed`, a failure to read it only costs the table its warnings.
 async fn with_other_zone(
     tx: &mut Tx,
     mut table: Table,
     computations: Vec<Computation>,
+    is_needed: bool,
 ) -> Result<Table, SinkError> {
-    let zone = tx.other_time_zone().await?;
+    let zone = match tx.other_time_zone(is_needed).await? {
+        Ok(zone) => zone,
+        Err(failure) if is_needed => {
+            let message = format!(
+                "table {}.{} stores the current time without a zone, but the login that reads the database's time \
+                 zone has failed: {failure}. To do without that login, set the target's session_time_zone to the zone \
+                 in which your application stores such times. SHOW timezone in psql prints that of the database",
+                table.schema, table.name
+            );
+            return Err(Failure::new(Class::SickObject, message).into());
+        }
+        Err(_) => None,
+    };
+
     table.objects.extend(zone.map(|zone| TableObject::OtherTimeZone { zone, computations }));
     Ok(table)
 }

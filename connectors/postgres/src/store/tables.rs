@@ -136,9 +136,9 @@ impl SqlStore for Postgres {
 
     async fn other_time_zone(&self) -> Result<Option<DatabaseZone>, Failure> {
         let mut tx = self.begin(self.connect().await?, Statements::Known).await?;
-        let zone = tx.other_time_zone().await;
+        let zone = tx.other_time_zone(false).await;
         self.rollback(tx).await;
-        Ok(zone?)
+        zone?
     }
 
     async fn insert_event_ids(&self, tx: &mut Tx, rows: &[(&EventIdEntry, &str)]) -> Result<u64, Failure> {

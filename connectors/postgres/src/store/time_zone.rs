@@ -9,8 +9,8 @@ use sqlx::{Executor, Row};
 use super::session_settings::literal;
 use super::{PostgresConfig, Tx, url};
 
-/// Reads the default zone of the role or the database, and the zone of the log. It also reads the server's
-/// clock and when the configuration files were last loaded, both in microseconds.
+/// Reads the default zone of the role or the database. It also reads the server's clock, and
+/// when the configuration files were last loaded, both in microseconds.
 const DEFAULT_ZONE: &str = "
     SELECT (SELECT split_part(setting, '=', 2)
               FROM pg_catalog.pg_db_role_setting s, UNNEST(s.setconfig) AS setting
@@ -19,7 +19,6 @@ const DEFAULT_ZONE: &str = "
                AND s.setrole IN (0, quote_ident(session_user)::regrole::oid)
              ORDER BY s.setrole DESC, s.setdatabase DESC
              LIMIT 1) AS zone,
-           current_setting('log_timezone') AS log_zone,
            (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint AS now,
            (EXTRACT(EPOCH FROM pg_conf_load_time()) * 1000000)::bigint AS loaded";
 
@@ -48,15 +47,19 @@ impl Tx {
         self.session.zone_reader.is_none()
     }
 
-    /// See [`oncesink_sql::internal::offsets::SqlStore::other_time_zone`]. It may cost a login.
-    pub(crate) async fn other_time_zone(&mut self) -> Result<Option<DatabaseZone>, sqlx::Error> {
-        let Some(reader) = self.session.zone_reader.clone() else { return Ok(None) };
+    /// See [`oncesink_sql::internal::offsets::SqlStore::other_time_zone`]. It may cost a login, whose failure is the
+    /// inner error. A caller that `waits` for the zone repeats a failed login sooner.
+    pub(crate) async fn other_time_zone(
+        &mut self,
+        waits: bool,
+    ) -> Result<Result<Option<DatabaseZone>, Failure>, sqlx::Error> {
+        let Some(reader) = self.session.zone_reader.clone() else { return Ok(Ok(None)) };
         let row = self.sql().fetch_one(DEFAULT_ZONE).await?;
         if let Some(name) = row.try_get("zone")? {
-            return Ok(database_zone(name));
+            return Ok(Ok(database_zone(name)));
         }
 
-        let mut reading = Box::pin(reader.server_zone(row.try_get("now")?, row.try_get("loaded")?));
+        let mut reading = Box::pin(reader.server_zone(row.try_get("now")?, row.try_get("loaded")?, waits));
         let announced = loop {
             match tokio::time::timeout(reader.idle_max() / 4, &mut reading).await {
                 Ok(announced) => break announced,
@@ -65,11 +68,7 @@ impl Tx {
             };
         };
 
-        Ok(match announced {
-            Some(name) => database_zone(name),
-            // `initdb` gives both settings the same value.
-            None => database_zone(row.try_get("log_zone")?).map(DatabaseZone::guessed),
-        })
+        Ok(announced.map(database_zone))
     }
 }
 

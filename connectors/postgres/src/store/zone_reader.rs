@@ -28,13 +28,16 @@ const PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_millis
 
 /// After a failure, the other sinks and writers do not try again for this long.
 const FAILURE_KEPT: Duration = Duration::from_secs(60);
+/// The same for those that wait, because no login has shown the zone yet.
+const FAILURE_KEPT_WHILE_WAITING: Duration = Duration::from_secs(1);
 
 /// What the logins to one server with one database and role have shown.
 #[derive(Default)]
 struct Knowledge {
     /// The zone, and the server's time before the login that showed it.
     zone: Option<(String, i64)>,
-    failed_at: Option<Instant>,
+    /// The time and the message of the last failure, unless a login has succeeded since.
+    failure: Option<(Instant, String)>,
 }
 
 /// What a session needs for the login.
@@ -75,27 +78,33 @@ impl ZoneReader {
             .unwrap_or(self.time_max)
     }
 
-    /// Returns the zone of a client that names none, or `None` with a warning if no login has shown it. `now`
-    /// is the server's time, and `loaded` is when it last loaded its configuration.
-    pub(super) async fn server_zone(&self, now: i64, loaded: i64) -> Option<String> {
-        let shared = self.shared_knowledge().inspect_err(warn_of_guess).ok()?;
+    /// Returns the zone of a client that names none. If the login fails, that is the last zone that was read.
+    /// `now` is the server's time, and `loaded` is when it last loaded its configuration.
+    pub(super) async fn server_zone(&self, now: i64, loaded: i64, waits: bool) -> Result<String, Failure> {
+        let shared = self.shared_knowledge()?;
         let mut known = shared.lock().await;
 
         let is_current = known.zone.as_ref().is_some_and(|(_, read)| loaded <= *read);
-        let has_just_failed = known.failed_at.is_some_and(|time| time.elapsed() < FAILURE_KEPT);
+        let pause = if waits && known.zone.is_none() { FAILURE_KEPT_WHILE_WAITING } else { FAILURE_KEPT };
+        let has_just_failed = known.failure.as_ref().is_some_and(|(time, _)| time.elapsed() < pause);
         if !is_current && !has_just_failed {
             match within(self.time_max, self.log_in_patiently()).await {
                 Ok(zone) => {
                     tracing::debug!("the server announces the time zone {zone}");
-                    known.zone = Some((zone, now.max(loaded)));
+                    *known = Knowledge { zone: Some((zone, now.max(loaded))), failure: None };
                 }
                 Err(failure) => {
-                    *known = Knowledge { zone: None, failed_at: Some(Instant::now()) };
-                    warn_of_guess(&failure);
+                    if known.failure.is_none() {
+                        warn_of_failure(&failure, known.zone.as_ref().map(|(zone, _)| zone.as_str()));
+                    }
+                    known.failure = Some((Instant::now(), failure.to_string()));
                 }
             }
         }
-        known.zone.as_ref().map(|(zone, _)| zone.clone())
+
+        known.zone.as_ref().map(|(zone, _)| zone.clone()).ok_or_else(|| {
+            Failure::new(Class::Transient, known.failure.as_ref().map_or("", |(_, message)| message))
+        })
     }
 
     fn shared_knowledge(&self) -> Result<Arc<tokio::sync::Mutex<Knowledge>>, Failure> {
@@ -152,9 +161,13 @@ async fn within<T>(limit: Duration, work: impl Future<Output = Result<T, Failure
         .map_err(|_| Failure::new(Class::Transient, format!("no answer in {limit:?}")))?
 }
 
-fn warn_of_guess(failure: &Failure) {
+fn warn_of_failure(failure: &Failure, last_zone: Option<&str>) {
+    let consequence = match last_zone {
+        Some(zone) => format!("The zone is still taken to be {zone}"),
+        None => "The tables that depend on it wait".to_owned(),
+    };
     tracing::warn!(
-        "the database's time zone is guessed from log_timezone, because the login that reads it has failed: \
-         {failure}. Run SHOW timezone in psql, and set the target's session_time_zone"
+        "the login that reads the database's time zone has failed: {failure}. {consequence}. With the target's \
+         session_time_zone, that login is not needed"
     );
 }

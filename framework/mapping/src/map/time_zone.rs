@@ -14,6 +14,7 @@ use crate::table::object::{Computation, TableObject};
 use crate::value::session_zone::{DatabaseZone, INSTANT_FOR_SYSTEM, SessionZone};
 use crate::value::wall_time::ParsedTimestamp;
 use crate::value::{self, ColumnReadOptions, Zone};
+use oncesink_engine::Diagnostic;
 use oncesink_engine::internal::{Decision, names};
 
 /// The way in which a row can get a shifted time.
@@ -118,13 +119,41 @@ pub fn table_may_use_zone(
     };
     let mut expressions = section.columns.values().filter_map(|column| column.value.sql.as_deref());
 
-    let class = |column| table.detail(column).element.or(table.class(column));
-    let may_be_stamped = table.behaviour().fired_triggers(section).any(|trigger| trigger.is_timestamp)
-        && (0..table.columns().len()).filter_map(class).any(is_zoneless);
-
-    may_be_stamped
+    may_be_stamped(table, section)
         || computations.iter().filter(|one| applies(one, section)).any(may_use_zone)
         || expressions.any(statement_may_use_zone)
+}
+
+/// Returns whether that zone can cause a stop, so that the table must not be written while it is unknown.
+pub fn zone_may_stop_table(
+    table: &impl Table,
+    section: &TableMappingSection,
+    computations: &[Computation],
+) -> bool {
+    let may_stop = |computation: &Computation| match computation {
+        Computation::Default { column, sql, .. } => {
+            let index = table.columns().iter().position(|other| other.name == *column);
+            section.mode != Mode::Update
+                && reads_local_clock(sql)
+                && index.is_some_and(|index| has_no_zone(table, index))
+        }
+        Computation::OnUpdate { .. } => true,
+        Computation::Check { .. } | Computation::Trigger { .. } => false,
+    };
+
+    !section.is_read_only
+        && (may_be_stamped(table, section)
+            || computations.iter().filter(|one| applies(one, section)).any(may_stop))
+}
+
+/// Returns whether a timestamp trigger may set a column that has no time zone.
+fn may_be_stamped(table: &impl Table, section: &TableMappingSection) -> bool {
+    table.behaviour().fired_triggers(section).any(|trigger| trigger.is_timestamp)
+        && (0..table.columns().len()).any(|column| has_no_zone(table, column))
+}
+
+fn has_no_zone(table: &impl Table, column: usize) -> bool {
+    table.detail(column).element.or(table.class(column)).is_some_and(is_zoneless)
 }
 
 /// Returns whether a time is an instant whose zone differs from UTC, at least for a part of the year.
@@ -223,7 +252,30 @@ impl<T: Table> Mapping<T> {
 
     fn describe_clock(&self, cause: &str) -> String {
         let Some((zone, _)) = self.other_zone() else { return String::new() };
-        format!("{cause} the current time, and {}. {}", zone.describe(), zone.advice())
+        format!(
+            "{cause} the current time, and {}. {}",
+            zone.describe(),
+            zone.advice(self.may_write_instants())
+        )
+    }
+
+    fn may_write_instants(&self) -> bool {
+        let filled = self.converters.iter().zip(&self.sources).filter(|(_, source)| source.is_some());
+        filled.map(|(converter, _)| converter).any(|converter| {
+            converter.class == Class::Instant
+                || (converter.class == Class::WallTime && converter.form.unit().is_some())
+        })
+    }
+
+    /// Returns the warning for a topic without records, if one that omits some column would stop its partition.
+    pub(crate) fn possible_shift_warning(&self) -> Option<Diagnostic> {
+        let (column, check) = self.zone_checks.iter().find(|(_, check)| *check != ZoneCheck::Parameter)?;
+        let message = format!(
+            "{}: a record without this field will stop its partition, because {}",
+            self.describe_column(*column),
+            self.describe_shift(*check)
+        );
+        Some(self.table_warning("time_zone", Decision::ShiftedTime.label(message)))
     }
 
     /// Returns a message if the table and the options already show that rows would get a shifted time.
@@ -307,7 +359,7 @@ impl<T: Table> Mapping<T> {
                 "{}, which can change the times that are computed for {}. {}",
                 zone.describe(),
                 names::list(&affected),
-                zone.advice()
+                zone.advice(self.may_write_instants())
             )
         })
     }

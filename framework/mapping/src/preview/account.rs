@@ -132,6 +132,9 @@ impl<T: Table> TopicMappings<T> {
         let mut report = Account::new(path_matches, sample.left_out);
         report.fields = Some((used_field_count, total_field_count));
         report.diagnostics = likely.map(|one| one.with_shown(Shown::WithLargeSample)).chain(proven).collect();
+        if records.is_empty() {
+            report.diagnostics.extend(topic.mappings().filter_map(Mapping::possible_shift_warning));
+        }
         if !records.is_empty() {
             report.unmet = unmatched_mappings(topic, &sample.sections, sample.are_change_events);
         }

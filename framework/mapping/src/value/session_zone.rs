@@ -134,16 +134,6 @@ fn is_utc(name: &str) -> bool {
     UTC.iter().any(|utc| utc.eq_ignore_ascii_case(name))
 }
 
-/// What the name of a [`DatabaseZone`] stands for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum ZoneSource {
-    Setting,
-    /// The present abbreviation of the zone of the server's operating system.
-    System,
-    /// The zone of Postgres's log, which need not be that of its sessions.
-    Log,
-}
-
 /// The default time zone of a database's other clients, which is not UTC.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -152,7 +142,8 @@ pub struct DatabaseZone {
     pub name: String,
     /// The equivalent value of `session_time_zone`, if it is known.
     pub option: Option<SessionZone>,
-    source: ZoneSource,
+    /// Whether the name is the present abbreviation of the zone of the server's operating system.
+    is_of_system: bool,
 }
 
 impl DatabaseZone {
@@ -160,41 +151,29 @@ impl DatabaseZone {
     /// the option, which is not true of an abbreviation, for example.
     pub fn new(name: String, is_portable: bool) -> Option<Self> {
         let option = SessionZone::parse(&name).ok().filter(|_| is_portable);
-        (!is_utc(&name)).then_some(Self { name, option, source: ZoneSource::Setting })
+        (!is_utc(&name)).then_some(Self { name, option, is_of_system: false })
     }
 
     /// Returns the zone of a MySQL server that uses that of its operating system. The server knows only an
     /// abbreviation for it. London, for example, has GMT in winter.
     pub fn of_system(abbreviation: String) -> Option<Self> {
-        Some(Self { source: ZoneSource::System, ..Self::new(abbreviation, false)? })
-    }
-
-    /// Marks the zone as a guess from `log_timezone`.
-    #[must_use]
-    pub fn guessed(self) -> Self {
-        Self { source: ZoneSource::Log, ..self }
-    }
-
-    /// Returns whether the database may well have another zone.
-    pub fn is_guess(&self) -> bool {
-        self.source == ZoneSource::Log
+        Some(Self { is_of_system: true, ..Self::new(abbreviation, false)? })
     }
 
     /// Returns the clause that states the zone.
     pub fn describe(&self) -> String {
-        match self.is_guess() {
-            true => format!("the database's time zone may be {} (a guess from log_timezone)", self.name),
-            false => format!("the database's time zone is {}", self.name),
-        }
+        format!("the database's time zone is {}", self.name)
     }
 
-    /// Returns the sentences that ask which zone a sink should have, and give both answers.
-    pub fn advice(&self) -> String {
+    /// Returns the sentences that ask which zone a sink should have, and give both answers. The zone `SYSTEM`
+    /// does not do for a sink that writes instants.
+    pub fn advice(&self, writes_instants: bool) -> String {
         let value = match &self.option {
             Some(zone) => format!("= {:?}", zone.name()),
-            None if self.source == ZoneSource::System => {
-                format!("= {SYSTEM:?}, or its IANA name to write TIMESTAMPs")
+            None if self.is_of_system && writes_instants => {
+                "to its IANA name, which the server knows after mysql_tzinfo_to_sql".to_owned()
             }
+            None if self.is_of_system => format!("= {SYSTEM:?}, or its IANA name to write TIMESTAMPs"),
             None => "to its IANA name".to_owned(),
         };
         format!(
