@@ -24,6 +24,7 @@ mod ordinary_tables;
 mod partial_upserts;
 mod partitioned_tables;
 pub(crate) mod payloads;
+mod printed_types;
 mod producer_changes;
 mod purged_tombstones;
 pub(crate) mod random;

@@ -5,7 +5,6 @@
 
 use crate::declared::DeclaredColumn;
 use crate::dialect::capability::Class;
-use crate::dialect::ddl::ColumnChange;
 use crate::dialect::types::ColumnType;
 use crate::route::step::RowStep;
 use crate::row::RowBuilder;
@@ -149,16 +148,7 @@ impl<T: Table> RowStep<'_, '_, T> {
             table.encode(0, Cell::Json(raw), &form, &mut Vec::new()).is_ok()
         })?;
 
-        let statement = (dialect.ddl.widening_statement)(&ColumnChange {
-            table: &mapping.table.sql(),
-            column: &mapping.table.quoted(&column.name),
-            old_column: &mapping.table.quoted(&format!("{}_old", column.name)),
-            old_class: converter.class,
-            new_type: &name,
-            attributes: &attributes,
-            not_null: column.not_null || is_key,
-            becomes_json: of == ColumnType::Json,
-        });
+        let statement = mapping.type_change_statement(index, &name, of == ColumnType::Json)?;
         let purpose =
             match dialect.ddl.widening_caveat.filter(|_| statement.is_ok() && attributes.others.is_none()) {
                 Some(caveat) => format!("{purpose} ({caveat})"),

@@ -5,6 +5,7 @@ use super::source::ColumnSource;
 use crate::convert::guesses::GuessLoss;
 use crate::convert::narrowing::Narrowing;
 use crate::dialect::capability::Class;
+use crate::dialect::ddl::ColumnChange;
 use crate::dialect::mode::Mode;
 use crate::dialect::operands::ParameterUse;
 use crate::dialect::types::{ColumnType, KEY_LENGTH};
@@ -87,8 +88,18 @@ impl<T: Table> Mapping<T> {
                 ("different keys could share a row", ", after which the stored keys may no longer match")
             }
         };
+        // The stored values of the other losses need a conversion that only the user can choose.
+        let statement = match narrowing {
+            Narrowing::Fraction => with_microseconds(&self.table.columns()[column].type_name)
+                .map(|new_type| self.offer_type(column, &new_type, "To do so")),
+            Narrowing::WholeNumber => self.table.dialect().map(|dialect| {
+                self.offer_type(column, &ColumnType::Integer.name(dialect), "If all its numbers are whole")
+            }),
+            Narrowing::Nanoseconds | Narrowing::RepeatedTime => None,
+        };
         format!(
-            "the column would {loss}, so {harm}. {remedy}{cost}. To accept the loss, set round = true in {}",
+            "the column would {loss}, so {harm}. {remedy}{cost}.{} To accept the loss, set round = true in {}",
+            statement.unwrap_or_default(),
             self.entry_name(column)
         )
     }
@@ -197,12 +208,41 @@ impl<T: Table> Mapping<T> {
                  values, or recreate the table.",
                 dialect.name
             ),
-            _ => String::new(),
+            _ => self.offer_type(column, &text_type, "To do so"),
         };
         format!(
             "init has guessed that {cause}. To keep such values as they are, give the column the type \
              {text_type}.{replacement} {acceptance}"
         )
+    }
+
+    /// Returns a sentence after a space that ends with the statement for another type, if the database has one.
+    fn offer_type(&self, column: usize, new_type: &str, beginning: &str) -> String {
+        match self.type_change_statement(column, new_type, false) {
+            Some(Ok(statement)) => format!(" {beginning}, run: {statement};"),
+            _ => String::new(),
+        }
+    }
+
+    /// Returns the SQL that changes a column's type, without its last semicolon. The error says what to do if the
+    /// database has no such statement. The parameters of statements and expressions are not columns.
+    pub(crate) fn type_change_statement(
+        &self,
+        index: usize,
+        new_type: &str,
+        becomes_json: bool,
+    ) -> Option<Result<String, String>> {
+        let column = self.real_table().columns().get(index).filter(|_| !self.is_statement())?;
+        Some((self.table_factory?.dialect.ddl.widening_statement)(&ColumnChange {
+            table: &self.table.sql(),
+            column: &self.table.quoted(&column.name),
+            old_column: &self.table.quoted(&format!("{}_old", column.name)),
+            old_class: self.converters[index].class,
+            new_type,
+            attributes: &self.table.attributes(index),
+            not_null: column.not_null || self.table.primary_key().contains(&column.name),
+            becomes_json,
+        }))
     }
 
     /// Returns the advice to set `zone`, with its cost for the columns that store instants in UTC without it.
@@ -239,4 +279,13 @@ impl<T: Table> Mapping<T> {
         self.labelled_columns =
             columns.filter(|column| !self.converters[*column].labels.is_empty()).collect();
     }
+}
+
+/// Returns a time type with six fractional digits, unless it is a type of the user.
+fn with_microseconds(type_name: &str) -> Option<String> {
+    let (name, rest) = type_name.split_at(type_name.find(['(', ' ']).unwrap_or(type_name.len()));
+    let zone = rest.split_once(')').map_or(rest, |(_, zone)| zone);
+
+    let is_built_in = ["timestamp", "timestamptz", "datetime", "time", "timetz"].contains(&name);
+    is_built_in.then(|| format!("{name}(6){zone}"))
 }
