@@ -45,6 +45,7 @@ impl Database for Postgres {
         let mut table = catalog::read(tx, name, section, operations).await?;
 
         catalog::require_private_tables(tx, &table).await?;
+        catalog::heirs::spare_copied_heirs(tx, &mut table, options).await?;
 
         let key = if options.key().is_empty() { &table.primary } else { options.key() };
         if key.is_empty() && matches!(options.mode(), Mode::Upsert | Mode::Update) {

@@ -2,7 +2,13 @@
 //!
 //! The chunks of TimescaleDB do not count, because it makes ON CONFLICT search them.
 
+use std::collections::HashSet;
+
 use oncesink_engine::SinkError;
+use oncesink_engine::internal::store::StoredSinkName;
+use oncesink_engine::internal::store::events::EventKind;
+use oncesink_engine::internal::tables::target_tables;
+use oncesink_sql::plan::TableMappingSection;
 use sqlx::AssertSqlSafe;
 
 use super::Table;
@@ -18,11 +24,9 @@ pub(crate) const IS_PLAIN_UNIQUE: &str =
 pub(crate) const INDEXED_COLUMNS: &str = "FROM pg_catalog.pg_attribute AS a \
     WHERE a.attrelid = i.indrelid AND a.attnum = ANY ((i.indkey::pg_catalog.int2[])[0:i.indnkeyatts - 1])";
 
-/// Lists the distinct sets of columns on which an heir of the table `$1` has a unique index. With `$2`, it
-/// leaves out the heirs that this transaction has created, which it knows by their lock.
-///
-/// Each step finds a whole level, as in [`partitions_of`](crate::partitions::partitions_of).
-const HEIR_KEYS: &str = "
+/// Finds the table `$1` and its heirs. Each step finds a whole level, as in
+/// [`partitions_of`](crate::partitions::partitions_of).
+const LEVELS: &str = "
     WITH RECURSIVE levels (oids) AS (
         SELECT ARRAY[$1::oid] WHERE NOT EXISTS (
             SELECT FROM pg_catalog.pg_inherits h
@@ -32,7 +36,18 @@ const HEIR_KEYS: &str = "
         UNION ALL
         SELECT below.oids
           FROM (SELECT ARRAY(SELECT inhrelid FROM pg_catalog.pg_inherits WHERE inhparent = ANY (levels.oids)) AS oids
-                  FROM levels WHERE levels.oids <> '{}' LIMIT 1) below)
+                  FROM levels WHERE levels.oids <> '{}' LIMIT 1) below)";
+
+/// Lists the names of the heirs after [`LEVELS`]. Each row also says whether the tables `$2` and `$3` can be read.
+const HEIR_NAMES: &str = "
+    SELECT n.nspname || '.' || c.relname,
+           COALESCE(has_table_privilege(to_regclass($2), 'SELECT') AND has_table_privilege(to_regclass($3), 'SELECT'), false)
+      FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+     WHERE c.oid = ANY (ARRAY(SELECT pg_catalog.unnest(oids) FROM levels)) AND c.oid <> $1 AND NOT c.relispartition";
+
+/// Lists the distinct sets of columns on which an heir has a unique index, after [`LEVELS`]. With `$2`, it leaves
+/// out the heirs that this transaction has created, which it knows by their lock.
+const HEIR_KEYS: &str = "
     SELECT DISTINCT ARRAY(SELECT a.attname::text @indexed_columns ORDER BY 1)
       FROM pg_catalog.pg_index i
      WHERE i.indrelid = ANY (ARRAY(SELECT pg_catalog.unnest(oids) FROM levels)) AND i.indrelid <> $1 AND @is_plain_unique
@@ -45,7 +60,53 @@ pub(super) async fn read(tx: &mut Tx, table: &Table) -> Result<Vec<Vec<String>>,
     query(tx, table, false).await
 }
 
+/// Limits the statements of a copy to its own rows, if an heir is copied from a topic of its own. The source
+/// sends the changes of each row to the topic of the table that has it, and equal keys are then different rows.
+pub(crate) async fn spare_copied_heirs(
+    tx: &mut Tx,
+    table: &mut Table,
+    options: &TableMappingSection,
+) -> Result<(), sqlx::Error> {
+    if !options.is_copy() || !table.has_children || !table.partitioning.columns.is_empty() {
+        return Ok(());
+    }
+
+    let (offsets, events) = (tx.names().offsets.clone(), tx.names().events.clone());
+    let query = sqlx::query_as(AssertSqlSafe(format!("{LEVELS}{HEIR_NAMES}"))).persistent(false);
+    let heirs: Vec<(String, bool)> =
+        query.bind(table.oid).bind(&offsets).bind(&events).fetch_all(tx.sql()).await?;
+    table.has_copied_heir = heirs.iter().any(|(name, _)| options.accepts_in_copy(name));
+
+    // An heir needs no entry in `accept_in_copy` once its topic has offsets, or a pattern has written it.
+    if !table.has_copied_heir && heirs.iter().any(|(_, has_own_tables)| *has_own_tables) {
+        let sql = format!(
+            "SELECT sink, false FROM {offsets} WHERE sink IS NOT NULL
+             UNION SELECT reason, true FROM {events} WHERE kind = '{}'",
+            EventKind::TableUsed.name()
+        );
+        let rows: Vec<(String, bool)> =
+            sqlx::query_as(AssertSqlSafe(sql)).persistent(false).fetch_all(tx.sql()).await?;
+
+        let targets = rows.iter().filter_map(|(text, is_table)| match is_table {
+            true => Some(text.as_str()),
+            false => Some(StoredSinkName::parse(text)?.target),
+        });
+        let written = HashSet::<&str>::from_iter(targets.flat_map(target_tables));
+        table.has_copied_heir = heirs.iter().any(|(name, _)| written.contains(name.as_str()));
+    }
+
+    if table.has_copied_heir {
+        table.heir_keys.clear();
+    }
+    Ok(())
+}
+
 impl Table {
+    /// Returns the table as a statement names it that finds stored rows.
+    pub(crate) fn stored_rows(&self) -> String {
+        if self.has_copied_heir { format!("ONLY {}", self.sql()) } else { self.sql() }
+    }
+
     /// Returns whether an upsert with these key columns looks for its row in the heirs.
     pub(crate) fn finds_key_in_heirs(&self, is_in_key: impl Fn(&String) -> bool) -> bool {
         self.heir_keys.iter().any(|index| index.iter().all(&is_in_key))
@@ -83,12 +144,15 @@ pub(crate) async fn require_tableoid(tx: &mut Tx, table: &Table, key: &[String])
 /// to a second query.
 pub(crate) async fn has_new_heir_key(tx: &mut Tx, table: &Table) -> Result<bool, sqlx::Error> {
     let has_new = |keys: Vec<Vec<String>>| keys.iter().any(|key| !table.heir_keys.contains(key));
-    Ok(has_new(query(tx, table, false).await?) && has_new(query(tx, table, true).await?))
+    Ok(!table.has_copied_heir
+        && has_new(query(tx, table, false).await?)
+        && has_new(query(tx, table, true).await?))
 }
 
 async fn query(tx: &mut Tx, table: &Table, ignores_own: bool) -> Result<Vec<Vec<String>>, sqlx::Error> {
-    let sql =
+    let keys =
         HEIR_KEYS.replace("@indexed_columns", INDEXED_COLUMNS).replace("@is_plain_unique", IS_PLAIN_UNIQUE);
+    let sql = format!("{LEVELS}{keys}");
     let query = sqlx::query_scalar(AssertSqlSafe(sql)).persistent(!tx.is_pooled());
     query.bind(table.oid).bind(ignores_own).fetch_all(tx.sql()).await
 }

@@ -136,6 +136,8 @@ pub struct Table {
     pub(crate) has_children: bool,
     /// The columns of each unique index that one of its [`heirs`] has.
     pub(crate) heir_keys: Vec<Vec<String>>,
+    /// Whether it is a copy, and one of its heirs is too. Its statements then reach only its own rows.
+    pub(crate) has_copied_heir: bool,
 
     // The effects of a write.
     /// What the table's triggers, constraints and defaults can observe of the statements that write it.

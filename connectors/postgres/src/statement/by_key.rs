@@ -26,10 +26,10 @@ pub(super) fn deletes(run: &Run<'_>) -> Vec<WriteStatement> {
         && !table.finds_partition_of(&run.step.table_changes.key)
         && let Some(is_listed) = is_listed(run, column)
     {
-        let sql = format!("DELETE FROM {} AS t WHERE {is_listed}", table.sql());
+        let sql = format!("DELETE FROM {} AS t WHERE {is_listed}", table.stored_rows());
         return vec![WriteStatement::Bound(RowSource::new(table, run.rows, &run.columns).bound(sql))];
     }
-    joined(run, &format!("DELETE FROM {} AS t USING", table.sql()))
+    joined(run, &format!("DELETE FROM {} AS t USING", table.stored_rows()))
 }
 
 /// Returns the statements that update the given columns of existing rows.
@@ -41,7 +41,7 @@ pub(super) fn updates(run: &Run<'_>) -> Vec<WriteStatement> {
     if set.is_empty() {
         return Vec::new();
     }
-    joined(run, &format!("UPDATE {} AS t SET {} FROM", table.sql(), set.join(", ")))
+    joined(run, &format!("UPDATE {} AS t SET {} FROM", table.stored_rows(), set.join(", ")))
 }
 
 /// Completes a statement that joins the table `t` with the rows `k` of a run.
@@ -190,7 +190,7 @@ fn probe_for_other_rows(run: &Run<'_>, rows: &[StepRow<'_>]) -> WriteStatement {
 /// so it runs only if the own row is missing.
 pub(super) fn has_only_other_rows(table_changes: &TableChanges, new: impl Fn(usize) -> String) -> String {
     let TableChanges { table, key, .. } = table_changes;
-    let rows = format!("SELECT FROM {} AS t WHERE {}", table.sql(), same_key(table, key, &new));
+    let rows = format!("SELECT FROM {} AS t WHERE {}", table.stored_rows(), same_key(table, key, &new));
     let is_own = same_key(table, table_changes.spared_columns(), &new);
     format!("(CASE WHEN EXISTS ({rows} AND {is_own}) THEN false ELSE EXISTS ({rows}) END)")
 }
@@ -210,7 +210,7 @@ fn probe(run: &Run<'_>, rows: &[StepRow<'_>]) -> WriteStatement {
         "SELECT k.\"oncesink place\" FROM {} AS k ({}, \"oncesink place\") JOIN {} AS t ON {} ORDER BY 1",
         source.numbered(),
         quote::list(table.names(key)),
-        table.sql(),
+        table.stored_rows(),
         source.same_key(run.step.table_changes)
     );
     WriteStatement::Probe { query: source.bound(sql), sources: sources_of(run, rows), locks_rows: true }

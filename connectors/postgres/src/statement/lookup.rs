@@ -101,7 +101,7 @@ fn update_where(run: &Run<'_>, is_updated: Option<&str>) -> Option<Vec<WriteStat
     let update = |same_key: &str| {
         format!(
             ", \"oncesink updates\" AS (UPDATE {} AS t SET {} FROM {ROWS} AS k WHERE k.{EXISTS} AND {same_key}{}{})",
-            table.sql(),
+            table.stored_rows(),
             set.join(", "),
             by_key::unless_older(table, merge, &run.columns, "AND", column_of(table, "k")),
             by_key::unless_only_key(table_changes, &stored, &run.kept, "AND", column_of(table, "k"))
@@ -175,7 +175,7 @@ fn new_values(table_changes: &TableChanges, stored: &[usize]) -> String {
 fn select_stored(table_changes: &TableChanges, value: &str, same_key: &str) -> String {
     let table = &*table_changes.table;
     let lock = if table_changes.mode.folds() { table.row_lock() } else { "" };
-    format!("(SELECT {value} FROM {} AS t WHERE {same_key}{lock})", table.sql())
+    format!("(SELECT {value} FROM {} AS t WHERE {same_key}{lock})", table.stored_rows())
 }
 
 /// Builds the statements from `sql`, which receives the FROM item `k` and the condition that `t` has its

@@ -120,7 +120,7 @@ impl RowStatements<'_> {
             }
             (_, Some(custom)) => only(custom.sql.clone()),
             // Use DELETE, because TRUNCATE would wait for all readers and hide the rows from older snapshots.
-            (Operation::Truncate, _) => only(format!("DELETE FROM {}", table.sql())),
+            (Operation::Truncate, _) => only(format!("DELETE FROM {}", table.stored_rows())),
             (Operation::Delete, _) => {
                 let spared = by_key::unless_own_row(self.step.table_changes, |column| self.new_value(column));
                 let delete = format!("DELETE {}{spared}{}", self.own_row(), self.unless_older());
@@ -215,7 +215,7 @@ impl RowStatements<'_> {
             let set = by_key::assignments(table, key, changes.merge(), &self.stored(), self.optional, new);
             self.by_key(format!(
                 "UPDATE {} AS t SET {} WHERE {}{}",
-                table.sql(),
+                table.stored_rows(),
                 set.join(", "),
                 self.is_own_row(),
                 self.unless_older()
@@ -301,7 +301,7 @@ impl RowStatements<'_> {
     }
 
     fn own_row(&self) -> String {
-        format!("FROM {} AS t WHERE {}", self.step.table_changes.table.sql(), self.is_own_row())
+        format!("FROM {} AS t WHERE {}", self.step.table_changes.table.stored_rows(), self.is_own_row())
     }
 
     fn unless_older(&self) -> String {

@@ -245,6 +245,13 @@ impl TableMappingSection {
         self.has_harmless_triggers
     }
 
+    /// Returns whether `accept_in_copy` lists a qualified name. An entry may omit its first parts.
+    #[doc(hidden)]
+    pub fn accepts_in_copy(&self, full_name: &str) -> bool {
+        let mut prefixes = self.accepted_in_copy.iter().filter_map(|entry| full_name.strip_suffix(entry));
+        prefixes.any(|prefix| prefix.is_empty() || prefix.ends_with('.'))
+    }
+
     /// Returns whether this mapping can delete rows from its table.
     pub fn deletes(&self) -> bool {
         let by_key = self.mode.folds() && self.has_deleting_records() && self.soft.is_none();

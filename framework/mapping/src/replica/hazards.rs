@@ -61,10 +61,7 @@ impl<T: Table> Mapping<T> {
             TableObject::Ancestor { is_partitioned: false, .. } => self.table.display(),
             _ => return false,
         };
-
-        let mut prefixes =
-            self.section.accepted_in_copy.iter().filter_map(|entry| full_name.strip_suffix(entry));
-        prefixes.any(|prefix| prefix.is_empty() || prefix.ends_with('.'))
+        self.section.accepts_in_copy(&full_name)
     }
 
     /// Returns a message if an object that is meant for the copy has no effect. It may exist to mask data.

@@ -1,5 +1,6 @@
 //! Replica mode, and the refusals and warnings for tables that copy a source table.
 
+mod heirs;
 mod mode;
 mod new_columns;
 mod null_characters;

@@ -866,7 +866,7 @@ decisions! {
         options: ["accept_in_copy", "topics"],
         answers: [
             "Snapshot the parent with `ONLY`, and list the heir in `accept_in_copy`."
-                => "Each table gets its own rows. Listing the heir alone gives the rows of earlier builds.",
+                => "Each table gets its own rows, and the events of the parent change no row of an heir.",
             "If the parent has no rows of its own, remove its topic."
                 => "Only the heir is written.",
         ],
