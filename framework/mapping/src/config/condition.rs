@@ -9,6 +9,7 @@ use std::cmp::Ordering;
 use regex::Regex;
 use serde_json::{Map, Value};
 
+use crate::convert::spelled_boolean;
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind};
 use crate::decode::arena::RecordArena;
 use crate::decode::csv::CsvFormat;
@@ -178,20 +179,6 @@ impl AcceptedValue {
     fn is_spelled(&self, text: &str, format: &CsvFormat) -> bool {
         self.is(if self.is_number || self.boolean.is_some() { format.unpadded(text) } else { text })
     }
-}
-
-/// Returns the boolean that a word or a number stands for in a condition.
-fn spelled_boolean(text: &str) -> Option<bool> {
-    let is = |words: [&str; 4]| words.iter().any(|word| word.eq_ignore_ascii_case(text));
-    if is(["true", "t", "yes", "y"]) {
-        return Some(true);
-    }
-    if is(["false", "f", "no", "n"]) {
-        return Some(false);
-    }
-
-    let number = Decimal::parse(text)?;
-    if number.is_zero() { Some(false) } else { (Some(number) == Decimal::parse("1")).then_some(true) }
 }
 
 impl<'b> FoundField<'b> {

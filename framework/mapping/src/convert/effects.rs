@@ -47,6 +47,7 @@ impl ColumnConverter {
             has_long_times: _,
             is_idle: _,
             keeps_plain_values: _,
+            reads_spellings: _,
             takes_typed: _,
             takes_any: _,
             is_signed_column: _,

@@ -22,6 +22,7 @@ pub(crate) mod options;
 mod parsed;
 mod round;
 mod rules;
+mod spellings;
 mod time_array;
 mod times;
 pub(crate) mod timestamp_converter;
@@ -34,6 +35,7 @@ pub(crate) use self::csv::csv_boolean;
 pub(crate) use self::debezium::is_hex;
 pub(crate) use self::document::{convert_for_document, map_entry};
 use self::jdbc::JdbcWriter;
+pub(crate) use self::spellings::spelled_boolean;
 use self::timestamp_converter::TimestampConverter;
 use crate::convert::options::{EpochUnitOption, ValueConversion};
 use crate::decode::arena::RecordArena;
@@ -81,8 +83,10 @@ pub(crate) struct ColumnConverter {
     is_signed_column: bool,
     /// Whether the options leave a value without a schema as it is, unless it is a zero date.
     is_idle: bool,
-    /// Whether they leave every such value as it is.
+    /// Whether they leave every such value as it is, unless it has another spelling.
     keeps_plain_values: bool,
+    /// Whether a string can have another [spelling](spellings) than the one that the column accepts.
+    reads_spellings: bool,
     /// Whether the connector may be offered a typed value instead of JSON.
     pub(crate) takes_typed: bool,
     /// Whether the target stores any bytes, so that binary data and documents fit as well as text.
@@ -158,6 +162,7 @@ impl ColumnConverter {
             is_signed_column: class == Class::Integer,
             is_idle,
             keeps_plain_values: is_idle,
+            reads_spellings: spellings::has_spellings(class) && !detail.is_parsed,
             takes_typed: takes != AcceptedValueKind::Unsupported
                 && detail.element.is_none()
                 && form.reading.is_none(),
@@ -191,6 +196,7 @@ impl ColumnConverter {
             is_signed_column: false,
             is_idle: true,
             keeps_plain_values: true,
+            reads_spellings: false,
             takes_typed: false,
             takes_any: false,
         }
@@ -285,7 +291,7 @@ impl ColumnConverter {
                 return false;
             }
         } else if field.schema.is_none() && !source.is_debezium() {
-            return self.keeps_plain_values;
+            return self.keeps_plain_values && !(self.reads_spellings && self.may_be_respelled(field.value));
         }
 
         let fits_column = matches!(

@@ -118,7 +118,11 @@ impl ColumnConverter {
         };
         let value = match &self.time_format {
             Some(format) => self.formatted_time(format, value, schema, context.arena)?,
-            None => value,
+            None => match self.respelled(value, schema, context.arena) {
+                Some(time) if time.is_string() => time,
+                Some(converted) => return Ok(converted),
+                None => value,
+            },
         };
 
         let special = if value.is_string() {

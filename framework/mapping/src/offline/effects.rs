@@ -141,7 +141,7 @@ fn format_cell<'b>(cell: Value<'b>, converter: &ColumnConverter, arena: &'b Reco
         }
         (_, Some((raw, form))) => one(raw, &form),
         (Value::RawBytes(bytes), _) => hexadecimal(bytes),
-        (Value::NonFinite(value), _) => format!("\"{value:?}\""),
+        (Value::NonFinite(value), _) => format!("\"{}\"", value.name()),
         _ => "null".to_owned(),
     }
 }

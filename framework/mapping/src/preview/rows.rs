@@ -271,7 +271,7 @@ fn has_key_outside_value<T: Table>(mapping: &Mapping<T>) -> bool {
 fn format_cell<'b>(cell: Value<'b>, converter: &ColumnConverter, arena: &'b RecordArena) -> String {
     match (cell, converter.json_and_form(cell, arena)) {
         (Value::RawBytes(bytes), _) => format!("\\x{}", hex::encode(bytes)),
-        (Value::NonFinite(value), _) => format!("\"{value:?}\""),
+        (Value::NonFinite(value), _) => format!("\"{}\"", value.name()),
         (_, None) => "null".to_owned(),
         (Value::Json(raw), _) => raw.to_owned(),
         (_, Some((raw, form))) => {

@@ -5,6 +5,7 @@
 //! Invariant: the stored value means exactly what the record says. Otherwise, the conversion returns a
 //! [`ConversionError`]. Its message never quotes the value.
 
+pub(crate) mod common_times;
 mod decimal;
 pub(crate) mod digit;
 pub(crate) mod non_finite;

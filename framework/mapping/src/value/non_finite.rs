@@ -12,6 +12,21 @@ pub enum NonFinite {
 }
 
 impl NonFinite {
+    const ALL: [Self; 3] = [Self::Infinity, Self::MinusInfinity, Self::NaN];
+
+    /// Returns the word that Java and Postgres write.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Infinity => "Infinity",
+            Self::MinusInfinity => "-Infinity",
+            Self::NaN => "NaN",
+        }
+    }
+
+    pub(crate) fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|value| value.name() == name)
+    }
+
     /// Returns the JSON that stands for this value in an array on its way to the encoder of a table.
     #[doc(hidden)]
     pub const fn as_element(self) -> &'static str {
@@ -25,6 +40,6 @@ impl NonFinite {
     /// Reverses [`NonFinite::as_element`].
     #[doc(hidden)]
     pub fn from_element(raw: &str) -> Option<Self> {
-        [Self::Infinity, Self::MinusInfinity, Self::NaN].into_iter().find(|value| value.as_element() == raw)
+        Self::ALL.into_iter().find(|value| value.as_element() == raw)
     }
 }

@@ -159,6 +159,18 @@ impl TimeFormat {
         }
     }
 
+    /// Returns the ISO 8601 form of a text that matches, unless its weekday contradicts its date.
+    pub(super) fn consistent_iso(&self, text: &str) -> Option<String> {
+        let values = self.read(text)?;
+        let iso = self.print(&values).filter(|iso| is_iso(iso))?;
+        let Some(weekday) = values[Field::Weekday as usize] else { return Some(iso) };
+
+        // 1970-01-01 was a Thursday.
+        let (year, month, day) = wall_time::date(iso.as_bytes().get(..10)?)?;
+        let actual = (wall_time::days_since_epoch(year, month, day) + 3).rem_euclid(7) + 1;
+        (actual == i64::from(weekday)).then_some(iso)
+    }
+
     fn read(&self, mut text: &str) -> Option<FieldValues> {
         let mut values = FieldValues::default();
         for section in &self.0 {

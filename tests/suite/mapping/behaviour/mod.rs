@@ -99,5 +99,6 @@ mod time_formats;
 mod trips;
 mod unparsed;
 mod unread_fields;
+mod unusual_strings;
 mod values;
 mod versions;
