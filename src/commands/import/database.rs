@@ -269,7 +269,8 @@ fn translate_mysql_zone(given: &mut JdbcParameters, draft: &mut ConfigDraft) -> 
     }
 }
 
-/// Unlike MySQL's driver, MariaDB's verifies the server with `useSSL=true`, unless another parameter prevents it.
+/// Unlike MySQL's driver, MariaDB's verifies the server with `useSSL=true`, unless another parameter prevents
+/// it.
 fn name_mariadb_ssl_mode(given: &mut JdbcParameters) {
     let flags = ["useSSL", "trustServerCertificate", "disableSslHostnameVerification"];
     let mode = match flags.map(|name| flag(given, name)) {

@@ -38,15 +38,17 @@ const LEVELS: &str = "
           FROM (SELECT ARRAY(SELECT inhrelid FROM pg_catalog.pg_inherits WHERE inhparent = ANY (levels.oids)) AS oids
                   FROM levels WHERE levels.oids <> '{}' LIMIT 1) below)";
 
-/// Lists the names of the heirs after [`LEVELS`]. Each row also says whether the tables `$2` and `$3` can be read.
+/// Lists the names of the heirs after [`LEVELS`]. Each row also says whether the tables `$2` and `$3` can be
+/// read.
 const HEIR_NAMES: &str = "
     SELECT n.nspname || '.' || c.relname,
-           COALESCE(has_table_privilege(to_regclass($2), 'SELECT') AND has_table_privilege(to_regclass($3), 'SELECT'), false)
+           COALESCE(has_table_privilege(to_regclass($2), 'SELECT')
+                    AND has_table_privilege(to_regclass($3), 'SELECT'), false)
       FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
      WHERE c.oid = ANY (ARRAY(SELECT pg_catalog.unnest(oids) FROM levels)) AND c.oid <> $1 AND NOT c.relispartition";
 
-/// Lists the distinct sets of columns on which an heir has a unique index, after [`LEVELS`]. With `$2`, it leaves
-/// out the heirs that this transaction has created, which it knows by their lock.
+/// Lists the distinct sets of columns on which an heir has a unique index, after [`LEVELS`]. With `$2`, it
+/// leaves out the heirs that this transaction has created, which it knows by their lock.
 const HEIR_KEYS: &str = "
     SELECT DISTINCT ARRAY(SELECT a.attname::text @indexed_columns ORDER BY 1)
       FROM pg_catalog.pg_index i
@@ -61,7 +63,8 @@ pub(super) async fn read(tx: &mut Tx, table: &Table) -> Result<Vec<Vec<String>>,
 }
 
 /// Limits the statements of a copy to its own rows, if an heir is copied from a topic of its own. The source
-/// sends the changes of each row to the topic of the table that has it, and equal keys are then different rows.
+/// sends the changes of each row to the topic of the table that has it, and equal keys are then different
+/// rows.
 pub(crate) async fn spare_copied_heirs(
     tx: &mut Tx,
     table: &mut Table,

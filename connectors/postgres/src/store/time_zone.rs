@@ -47,8 +47,8 @@ impl Tx {
         self.session.zone_reader.is_none()
     }
 
-    /// See [`oncesink_sql::internal::offsets::SqlStore::other_time_zone`]. It may cost a login, whose failure is the
-    /// inner error. A caller that `waits` for the zone repeats a failed login sooner.
+    /// See [`oncesink_sql::internal::offsets::SqlStore::other_time_zone`]. It may cost a login, whose failure
+    /// is the inner error. A caller that `waits` for the zone repeats a failed login sooner.
     pub(crate) async fn other_time_zone(
         &mut self,
         waits: bool,

@@ -186,8 +186,8 @@ impl<T: Table> RowStep<'_, '_, T> {
         })
     }
 
-    /// Returns the advice for a generated column that takes a field by its name, although that field is mapped to
-    /// another column.
+    /// Returns the advice for a generated column that takes a field by its name, although that field is
+    /// mapped to another column.
     fn generated_column_advice(&self, index: usize) -> Option<String> {
         let (mapping, behaviour) = (self.mapping, self.mapping.table.behaviour());
         let (section, name) = (&mapping.section, &mapping.table.columns()[index].name);

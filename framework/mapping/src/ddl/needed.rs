@@ -527,8 +527,8 @@ struct RejectedFields<'b> {
     flattened: HashSet<String>,
 }
 
-/// Returns the statement for a table that was in use as a comment, because the sink would continue in the empty
-/// table without a message.
+/// Returns the statement for a table that was in use as a comment, because the sink would continue in the
+/// empty table without a message.
 fn for_dropped_table(table: &TableName, sql: &str) -> String {
     let warning = format!(
         "Table {} was in use and is gone, or is no longer visible to this user. Restore it, or the access to it. \

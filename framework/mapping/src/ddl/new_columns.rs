@@ -327,8 +327,9 @@ impl<'m, T: Table> Places<'m, T> {
             let previous = present.clone().filter(|other| *other < column).max();
             let next = present.filter(|other| *other > column).min();
 
-            // Such a column is likely to be the copy's own, like the time at which a row was loaded. The newest
-            // column of the source looks the same, and its new default would hide that its values are lost.
+            // Such a column is likely to be the copy's own, like the time at which a row was loaded. The
+            // newest column of the source looks the same, and its new default would hide that its values are
+            // lost.
             let is_trailing_default = next.is_none()
                 && !has_certain_default
                 && behaviour.columns_with_default.contains(column)

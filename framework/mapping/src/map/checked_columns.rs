@@ -216,7 +216,8 @@ impl<T: Table> Mapping<T> {
         )
     }
 
-    /// Returns a sentence after a space that ends with the statement for another type, if the database has one.
+    /// Returns a sentence after a space that ends with the statement for another type, if the database has
+    /// one.
     fn offer_type(&self, column: usize, new_type: &str, beginning: &str) -> String {
         match self.type_change_statement(column, new_type, false) {
             Some(Ok(statement)) => format!(" {beginning}, run: {statement};"),
@@ -224,8 +225,8 @@ impl<T: Table> Mapping<T> {
         }
     }
 
-    /// Returns the SQL that changes a column's type, without its last semicolon. The error says what to do if the
-    /// database has no such statement. The parameters of statements and expressions are not columns.
+    /// Returns the SQL that changes a column's type, without its last semicolon. The error says what to do if
+    /// the database has no such statement. The parameters of statements and expressions are not columns.
     pub(crate) fn type_change_statement(
         &self,
         index: usize,

@@ -267,7 +267,8 @@ impl<T: Table> Mapping<T> {
         })
     }
 
-    /// Returns the warning for a topic without records, if one that omits some column would stop its partition.
+    /// Returns the warning for a topic without records, if one that omits some column would stop its
+    /// partition.
     pub(crate) fn possible_shift_warning(&self) -> Option<Diagnostic> {
         let (column, check) = self.zone_checks.iter().find(|(_, check)| *check != ZoneCheck::Parameter)?;
         let message = format!(

@@ -23,8 +23,8 @@ use crate::decode::error::RecordError;
 use crate::map::mapping::Mapping;
 use crate::table::column::Table;
 
-pub(super) const ANSWERS: &str = "To delete such rows, set moved_rows = \"remove\", which needs one source row for each \
-    record key, and REPLICA IDENTITY FULL to test large values. To leave them, set moved_rows = \"keep\"";
+pub(super) const ANSWERS: &str = "To delete such rows, set moved_rows = \"remove\", which needs one source row \
+    for each record key, and REPLICA IDENTITY FULL to test large values. To leave them, set moved_rows = \"keep\"";
 
 /// Returns the message for an event outside the filter whose row exists.
 pub(crate) fn describe_moved_row() -> String {

@@ -497,8 +497,9 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         if self.tests_absence { self.match_without_zero_times(input) } else { Ok(()) }
     }
 
-    /// Gives a value to the mappings that only a zero time keeps from taking it. If another mapping that tests
-    /// the same field writes the value, that one may be meant for such times, and the row would be written twice.
+    /// Gives a value to the mappings that only a zero time keeps from taking it. If another mapping that
+    /// tests the same field writes the value, that one may be meant for such times, and the row would be
+    /// written twice.
     #[inline(never)]
     fn match_without_zero_times(&mut self, input: FilterInput<'_, 'b>) -> Result<(), RecordError> {
         let sections = &self.topic.sections;

@@ -1,7 +1,7 @@
 //! Reads the times that are not in ISO 8601, but have only one meaning, such as `30 Nov 2026 9:05 PM`.
 //!
-//! Invariant: no form has a year of two digits, a day and a month that could be swapped, or the name of a zone
-//! other than UTC.
+//! Invariant: no form has a year of two digits, a day and a month that could be swapped, or the name of a
+//! zone other than UTC.
 
 use std::sync::LazyLock;
 

@@ -9,7 +9,8 @@ cases!(
     an_offset_contradicts_a_guess
 );
 
-/// Returns a case in which the topics `j` and `c` have the same values for the column `x`, as JSON and as CSV.
+/// Returns a case in which the topics `j` and `c` have the same values for the column `x`, as JSON and as
+/// CSV.
 fn in_both_formats(column: &str, options: &str, values: &[&str]) -> Case {
     let csv = format!("{{ format = 'csv', fields = ['id', 'x'], {options} }}");
     let records = values.iter().zip(1..).flat_map(|(text, id): (_, i32)| -> [Rec; 2] {

@@ -1,5 +1,6 @@
 //! Edits a broker's replies for the [`Network`](super::Network). It can drop a reply, hide request types in
-//! `ApiVersions`, change the cluster id or a setting, and replace the broker's address with that of the relay.
+//! `ApiVersions`, change the cluster id or a setting, and replace the broker's address with that of the
+//! relay.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -82,9 +82,9 @@ decisions! {
             records, deletes and the metadata of change events are exempt. So are the attributes of a \
             CloudEvent that has `specversion`, and the rest of an array from which a path selects an \
             element, unless you set `unknown_fields = \"error\"` explicitly or the array is on the path in \
-            `rows`. Any explicit `unknown_fields` \
-            applies to unread fields too. However, its column can miss the rest of an object that a \
-            condition or another mapping reads, and the decision is then still needed.",
+            `rows`. Any explicit `unknown_fields` applies to unread fields too. However, its column can miss \
+            the rest of an object that a condition or another mapping reads, and the decision is then still \
+            needed.",
         options: ["columns", "exclude"],
         answers: [
             "Map the field in `columns`."

@@ -105,7 +105,8 @@ pub trait SinkFacts: Send + Sync {
         false
     }
 
-    /// Returns those of a topic's patterns in whose tables a record has its effect twice if it is written twice.
+    /// Returns those of a topic's patterns in whose tables a record has its effect twice if it is written
+    /// twice.
     fn doubling_patterns(&self, topic: &str) -> Vec<String> {
         let _ = topic;
         Vec::new()

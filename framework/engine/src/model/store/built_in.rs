@@ -16,8 +16,8 @@ use crate::model::settings::SinkSettings;
 pub struct StoredTimes {
     /// The time until which the topic is complete.
     pub complete_until: Option<i64>,
-    /// If that is unknown, the time at which each partition has written its first row. A reset and an accepted
-    /// gap clear these times for the whole topic.
+    /// If that is unknown, the time at which each partition has written its first row. A reset and an
+    /// accepted gap clear these times for the whole topic.
     pub first_rows: BTreeMap<i32, i64>,
     /// The timestamp of the last record that was written from the partition.
     pub last_record: Option<i64>,
@@ -68,8 +68,8 @@ pub trait BuiltInStore: Send + Sync {
         Ok(StoredTimes::default())
     }
 
-    /// Records that a gap in a partition was accepted, and clears the [times](StoredTimes) of its topic. No gap
-    /// stops the topic until it has caught up.
+    /// Records that a gap in a partition was accepted, and clears the [times](StoredTimes) of its topic. No
+    /// gap stops the topic until it has caught up.
     async fn accept_gap(&self, place: &TopicPartition, reason: &str) -> Result<(), Failure> {
         let _ = (place, reason);
         Ok(())

@@ -98,8 +98,8 @@ pub(super) async fn refuse_conflicts(
     Ok(())
 }
 
-/// Refuses the first start of a pattern that a running group writes too. A filled table would not join it, but
-/// both groups would reach each new table while it is still empty.
+/// Refuses the first start of a pattern that a running group writes too. A filled table would not join it,
+/// but both groups would reach each new table while it is still empty.
 pub(super) async fn refuse_shared_patterns(
     settings: &SinkConfig,
     store: &ErasedStore,

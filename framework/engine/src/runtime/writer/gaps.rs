@@ -4,9 +4,9 @@
 //! An unread tombstone has arrived after the time until which its topic is complete, and after the last record
 //! before it. If either time is recent, a gap can thus only have had superseded records and transaction markers.
 //!
-//! During a first load, the topic has not been complete yet. A tombstone then matters only if the partition has
-//! written its key. Kafka still had that record, so it had not begun to count. The time of the partition's first
-//! row therefore takes the place of the first time.
+//! During a first load, the topic has not been complete yet. A tombstone then matters only if the partition
+//! has written its key. Kafka still had that record, so it had not begun to count. The time of the
+//! partition's first row therefore takes the place of the first time.
 //!
 //! Invariant: only a gap or the first batch of a claim costs a request, and an answer serves many batches. A
 //! partition stops only for times that the store has just returned.

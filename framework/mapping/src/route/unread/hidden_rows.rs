@@ -1,8 +1,9 @@
-//! Finds the fields that may hold rows which the option `rows` does not reach. `exclude = ["value.*"]` does not
-//! cover them, because they are what a producer has changed, and not its envelope. There are two kinds:
+//! Finds the fields that may hold rows which the option `rows` does not reach. `exclude = ["value.*"]` does
+//! not cover them, because they are what a producer has changed, and not its envelope. There are two kinds:
 //!
 //! - With `rows = "value.entry.0.messages"`, the other elements of `entry`.
-//! - The objects and arrays of a value that lacks the path, such as `body` in place of `data`. A heartbeat has
+//! - The objects and arrays of a value that lacks the path, such as `body` in place of `data`. A heartbeat
+//! has
 //!   only scalars.
 
 use std::borrow::Cow;
