@@ -1,5 +1,7 @@
 //! The MySQL-specific part of the shared table sink.
 
+use std::collections::HashSet;
+
 use async_trait::async_trait;
 use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
@@ -31,7 +33,6 @@ pub enum Mysql {}
 
 #[async_trait]
 impl Database for Mysql {
-    const HIDES_TABLES: bool = true;
     const TABLE_FACTORY: TableFactory<Table> = catalog::declared::TABLE_FACTORY;
     type Tx = Tx;
     type Table = Table;
@@ -65,6 +66,10 @@ impl Database for Mysql {
 
     async fn find_tables(tx: &mut Tx, names: &[TableName]) -> Result<Vec<sink::FoundTable>, SinkError> {
         Ok(catalog::find_tables(tx, names).await?)
+    }
+
+    async fn hidden_tables(tx: &mut Tx, missing: &[TableName]) -> Result<HashSet<TableName>, SinkError> {
+        Ok(catalog::hidden_tables(tx, missing).await?)
     }
 
     async fn requires_primary_key(tx: &mut Tx) -> Result<bool, SinkError> {

@@ -35,7 +35,7 @@ use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
 pub(crate) use delete_action::{delete_action, grant_for_foreign_keys};
 pub(crate) use listing::{Listing, TableGroup};
-pub(crate) use named_tables::find_tables;
+pub(crate) use named_tables::{find_tables, hidden_tables};
 pub(crate) use nontransactional::check_written_table;
 pub(crate) use objects::{disabled_actions, hidden_triggers, read_objects, wasted_ids};
 pub(crate) use procedures::committing_procedures;

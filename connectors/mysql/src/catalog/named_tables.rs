@@ -41,29 +41,30 @@ pub(crate) async fn find_tables(tx: &mut Tx, names: &[TableName]) -> Result<Vec<
         let too_long = (!exists && file_name_length(&name.table) > FILE_NAME_MAX)
             .then_some("is too long for the name of its file");
         let forbidden = internal.or(is_folded.then_some(FoundTable::FOLDED)).or(too_long);
-        FoundTable { forbidden, name, exists, may_be_hidden: false }
+        FoundTable { forbidden, name, exists }
     });
-    let mut found = Vec::from_iter(found);
-
-    mark_hidden_tables(tx, &mut found).await?;
-    Ok(found)
+    Ok(found.collect())
 }
 
-/// `information_schema` lists only the tables on which the account has a privilege.
-async fn mark_hidden_tables(tx: &mut Tx, found: &mut [FoundTable]) -> Result<(), sqlx::Error> {
-    let mut hides_tables = HashMap::new();
-    for FoundTable { name, may_be_hidden, .. } in
-        found.iter_mut().filter(|found| !found.exists && found.forbidden.is_none())
-    {
+/// Returns those of the missing tables that may exist. `information_schema` lists only the tables on which the
+/// account has a privilege.
+pub(crate) async fn hidden_tables(
+    tx: &mut Tx,
+    missing: &[TableName],
+) -> Result<HashSet<TableName>, sqlx::Error> {
+    let (mut hidden, mut hides_tables) = (HashSet::new(), HashMap::new());
+    for name in missing {
         let Some(schema) = &name.schema else { continue };
 
         // No grant names this table, so one answer shows a privilege on the whole database.
         if !hides_tables.contains_key(schema) {
-            hides_tables.insert(schema.clone(), may_exist(tx, schema, "oncesink: no such table").await?);
+            hides_tables.insert(schema, may_exist(tx, schema, "oncesink: no such table").await?);
         }
-        *may_be_hidden = hides_tables[schema] && may_exist(tx, schema, &name.table).await?;
+        if hides_tables[schema] && may_exist(tx, schema, &name.table).await? {
+            hidden.insert(name.clone());
+        }
     }
-    Ok(())
+    Ok(hidden)
 }
 
 /// The server checks the privilege first, so it says that a table is missing only to those who may read it.

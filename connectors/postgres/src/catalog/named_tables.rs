@@ -31,7 +31,6 @@ pub(crate) async fn find_tables(tx: &mut Tx, names: &[TableName]) -> Result<Vec<
     let found = names.iter().zip(rows).map(|(name, (schema, exists, is_partition))| FoundTable {
         name: TableName { schema, table: name.table.clone() },
         exists,
-        may_be_hidden: false,
         forbidden: match is_partition {
             true => Some("is a partition of another table"),
             false => tx.names().has(&name.table).then_some(FoundTable::INTERNAL),

@@ -152,12 +152,7 @@ pub(crate) async fn find_tables(tx: &mut Tx, names: &[TableName]) -> Result<Vec<
         } else {
             stored.filter(|stored| ***stored != name.table).map(|_| FoundTable::FOLDED)
         };
-        FoundTable {
-            name: TableName { schema: None, ..name.clone() },
-            exists: stored.is_some(),
-            may_be_hidden: false,
-            forbidden,
-        }
+        FoundTable { name: TableName { schema: None, ..name.clone() }, exists: stored.is_some(), forbidden }
     });
     Ok(found.collect())
 }

@@ -1,5 +1,7 @@
 //! The trait that a SQL connector implements to get a table sink.
 
+use std::collections::HashSet;
+
 use async_trait::async_trait;
 use oncesink_engine::internal::store::events::EventKind;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
@@ -45,8 +47,6 @@ pub struct FoundTable {
     /// The name that the table has or would have. It has a schema if the name in messages has one.
     pub name: TableName,
     pub exists: bool,
-    /// Whether the account cannot see the table, and cannot know that it is missing either.
-    pub may_be_hidden: bool,
     /// What the table is if no record may name it, as in `is a partition`.
     pub forbidden: Option<&'static str>,
 }
@@ -71,9 +71,6 @@ pub trait Database: Send + Sync + 'static {
     /// The database's SQL, which is that of its table factory.
     #[doc(hidden)]
     const DIALECT: &'static SqlDialect = Self::TABLE_FACTORY.dialect;
-    /// Whether the catalog leaves out the tables on which the account has no privilege.
-    #[doc(hidden)]
-    const HIDES_TABLES: bool = false;
     /// Builds the descriptions of tables that have not been created yet.
     const TABLE_FACTORY: TableFactory<Self::Table>;
     /// The transaction that covers both rows and offsets.
@@ -101,6 +98,17 @@ pub trait Database: Send + Sync + 'static {
     async fn find_tables(tx: &mut Self::Tx, names: &[TableName]) -> Result<Vec<FoundTable>, SinkError> {
         let _ = (tx, names);
         Err(Failure::configuration("this connector does not support a field in table").into())
+    }
+
+    /// Returns those of the tables that were not found which may exist, because the account could not see them.
+    /// This can make statements fail, so the transaction must not be one that commits.
+    #[doc(hidden)]
+    async fn hidden_tables(
+        tx: &mut Self::Tx,
+        missing: &[TableName],
+    ) -> Result<HashSet<TableName>, SinkError> {
+        let _ = (tx, missing);
+        Ok(HashSet::new())
     }
 
     /// Sets a savepoint, if the database needs one to continue after a query has failed.

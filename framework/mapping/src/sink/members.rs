@@ -31,6 +31,8 @@ impl<D: Database, C> TableSink<D, C> {
         let wanted = self.wanted_tables(request);
         let names = Vec::from_iter(wanted.keys().map(name_of));
         let found = if names.is_empty() { Vec::new() } else { D::find_tables(tx, &names).await? };
+        let missing = found.iter().filter(|found| !found.exists && found.forbidden.is_none());
+        let hidden = D::hidden_tables(tx, &Vec::from_iter(missing.map(|found| found.name.clone()))).await?;
 
         // The new sink collects the definitions, so that two patterns share that of one table.
         let mut sink = Self { statements: self.statements, ..Self::of(Default::default()) };
@@ -63,7 +65,9 @@ impl<D: Database, C> TableSink<D, C> {
                     }
                 }
                 None if request.membership.in_use.contains_key(&table) => Some(TableObstacle::Dropped),
-                None if found.may_be_hidden && section.can_remove_rows() => Some(TableObstacle::Hidden),
+                None if hidden.contains(&found.name) && section.can_remove_rows() => {
+                    Some(TableObstacle::Hidden)
+                }
                 None if !section.creates => Some(TableObstacle::Missing(None)),
                 None => request.uncreated.get(&table).map(|why| TableObstacle::Missing(Some(why.clone()))),
             };

@@ -9,7 +9,6 @@ use super::members::concerns_one_table;
 use super::read_tables::TableCache;
 use super::{Database, TableSink};
 use crate::batch::encode::TopicMappings;
-use crate::config::template::TableName;
 use crate::config::{TableMappingSection, TableSinkConfig, WriteMode};
 use crate::map::expression::ParsedExpression;
 use crate::map::mapping::Mapping;
@@ -56,7 +55,8 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
 
                 if section.creates
                     && let Some(vacant) = D::vacancy(tx, &section.table(topic).map_err(wrong)?).await?
-                    && !(section.can_remove_rows() && Self::may_be_hidden(tx, &vacant).await?)
+                    && (!section.can_remove_rows()
+                        || D::hidden_tables(tx, std::slice::from_ref(&vacant)).await?.is_empty())
                 {
                     section.requires_primary_key = D::requires_primary_key(tx).await?;
                     sections.push(D::TABLE_FACTORY.map_absent_table(section, vacant).map_err(wrong)?);
@@ -76,15 +76,6 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
             sink.mappings.add_sections(topic, sections);
         }
         Ok(sink)
-    }
-
-    async fn may_be_hidden(tx: &mut D::Tx, name: &TableName) -> Result<bool, SinkError> {
-        if !D::HIDES_TABLES {
-            return Ok(false);
-        }
-
-        let found = D::find_tables(tx, std::slice::from_ref(name)).await?;
-        Ok(found.iter().any(|found| found.may_be_hidden))
     }
 
     fn has_tables_of(&self, topic: &str) -> bool {
