@@ -62,6 +62,24 @@ pub(super) async fn read(tx: &mut Tx, table: &Table) -> Result<Vec<Vec<String>>,
     query(tx, table, false).await
 }
 
+/// A consumer group that has written a topic to a table.
+struct StoredWrite<'w> {
+    group: &'w str,
+    topic: &'w str,
+    table: &'w str,
+}
+
+/// No format is stored, so another group counts only if its topic ends with the heir's name, as Debezium's do.
+/// It might otherwise have filled a partition with plain records.
+fn is_any_copied(writes: &[StoredWrite<'_>], parent: &str, heirs: &HashSet<&str>) -> bool {
+    let of_parent = writes.iter().filter(|write| write.table == parent);
+    let own_groups = HashSet::<&str>::from_iter(of_parent.map(|write| write.group));
+    let last_part = |name: &str| name.rsplit_once('.').map(|(_, last)| last.to_owned());
+
+    let mut of_heirs = writes.iter().filter(|write| heirs.contains(write.table));
+    of_heirs.any(|write| own_groups.contains(write.group) || last_part(write.topic) == last_part(write.table))
+}
+
 /// Limits the statements of a copy to its own rows, if an heir is copied from a topic of its own. The source
 /// sends the changes of each row to the topic of the table that has it, and equal keys are then different
 /// rows.
@@ -83,19 +101,21 @@ pub(crate) async fn spare_copied_heirs(
     // An heir needs no entry in `accept_in_copy` once its topic has offsets, or a pattern has written it.
     if !table.has_copied_heir && heirs.iter().any(|(_, has_own_tables)| *has_own_tables) {
         let sql = format!(
-            "SELECT sink, false FROM {offsets} WHERE sink IS NOT NULL
-             UNION SELECT reason, true FROM {events} WHERE kind = '{}'",
+            "SELECT consumer_group, topic, sink, false FROM {offsets} WHERE sink IS NOT NULL
+             UNION SELECT consumer_group, topic, reason, true FROM {events} WHERE kind = '{}'",
             EventKind::TableUsed.name()
         );
-        let rows: Vec<(String, bool)> =
+        let rows: Vec<(String, String, String, bool)> =
             sqlx::query_as(AssertSqlSafe(sql)).persistent(false).fetch_all(tx.sql()).await?;
 
-        let targets = rows.iter().filter_map(|(text, is_table)| match is_table {
-            true => Some(text.as_str()),
-            false => Some(StoredSinkName::parse(text)?.target),
+        let writes = rows.iter().flat_map(|(group, topic, text, is_table)| {
+            let target =
+                if *is_table { Some(&**text) } else { StoredSinkName::parse(text).map(|sink| sink.target) };
+            target.into_iter().flat_map(target_tables).map(move |table| StoredWrite { group, topic, table })
         });
-        let written = HashSet::<&str>::from_iter(targets.flat_map(target_tables));
-        table.has_copied_heir = heirs.iter().any(|(name, _)| written.contains(name.as_str()));
+        let heirs = HashSet::from_iter(heirs.iter().map(|(name, _)| name.as_str()));
+        let parent = format!("{}.{}", table.schema, table.name);
+        table.has_copied_heir = is_any_copied(&Vec::from_iter(writes), &parent, &heirs);
     }
 
     if table.has_copied_heir {

@@ -45,3 +45,28 @@ async fn the_events_of_a_parent_spare_a_copied_heir() {
     pipeline.run_until_end().await;
     assert_eq!(pipeline.schema.texts(ROWS).await, ["old:2=0", "old:3=0", "old:4=0", "t:1=1", "t:3=2"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_events_of_a_parent_reach_an_heir_that_another_group_has_filled() {
+    let mut pipeline = TestPipeline::<Schema>::create("heirs", 1).await;
+    let tables = "CREATE TABLE t (id integer PRIMARY KEY, n integer);
+                  CREATE TABLE old (PRIMARY KEY (id)) INHERITS (t)";
+    pipeline.schema.execute(tables).await;
+
+    let (parent, backfill) = (pipeline.topic.clone(), pipeline.kafka.topic("backfill", 1).await);
+    let rows = (1..=2).map(|id| tombstone(&json!(id)).value(json!({ "id": id, "n": 0 }).to_string()));
+    pipeline.kafka.produce(&backfill, rows).await;
+    pipeline.topic = backfill;
+    pipeline.sink_lines = "table = { table = 'old', mode = 'upsert', delete = 'none' }".to_owned();
+    pipeline.run_until_end().await;
+
+    let events = [
+        tombstone(&json!(1)).value(json!({ "op": "u", "after": { "id": 1, "n": 1 } }).to_string()),
+        tombstone(&json!(2)).value(json!({ "op": "d", "before": { "id": 2 } }).to_string()),
+    ];
+    pipeline.kafka.produce(&parent, events).await;
+    pipeline.topic = parent;
+    pipeline.sink_lines = "into_rows = 'accept'\ntable = { table = 't', format = 'debezium' }".to_owned();
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.texts(ROWS).await, ["old:1=1"]);
+}
