@@ -178,6 +178,24 @@ pub(crate) enum UnmappedFieldPart<'b> {
     Fields(UnmappedFields<'b>),
 }
 
+impl UnmappedFieldPart<'_> {
+    /// Returns whether the part consists only of nulls, and of the arrays and objects around them.
+    pub(crate) fn is_hollow(&self) -> bool {
+        fn is_hollow(value: &serde_json::Value) -> bool {
+            match value {
+                serde_json::Value::Array(elements) => elements.iter().all(is_hollow),
+                serde_json::Value::Object(members) => members.values().all(is_hollow),
+                scalar => scalar.is_null(),
+            }
+        }
+
+        match self {
+            Self::Whole(raw) => serde_json::from_str(raw).is_ok_and(|value| is_hollow(&value)),
+            Self::Fields(fields) => fields.iter().all(|(_, part)| part.is_hollow()),
+        }
+    }
+}
+
 /// Returns the paths of unmapped fields, with dots between the names. It returns at most
 /// [`names::COLLECTED_MAX`].
 pub(crate) fn paths(left: &[(Cow<'_, str>, UnmappedFieldPart<'_>)]) -> Vec<String> {

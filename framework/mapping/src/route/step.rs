@@ -339,6 +339,9 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
             value.arena(),
         );
         cut.map_err(|fault| mapping.bad_record(self.record, fault.reason, fault.what.into(), None))?;
+
+        // The array of a position in the path remains even if nothing is left in it.
+        unmapped.retain(|(name, part)| path.first().is_none_or(|first| first != name) || !part.is_hollow());
         if unmapped.is_empty() {
             return Ok(());
         }

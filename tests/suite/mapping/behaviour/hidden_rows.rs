@@ -2,7 +2,11 @@
 
 use super::case::{Case, v};
 
-cases!(a_renamed_wrapper_is_not_excluded, the_rest_of_an_array_on_the_path_is_unread);
+cases!(
+    a_renamed_wrapper_is_not_excluded,
+    the_rest_of_an_array_on_the_path_is_unread,
+    an_element_without_rows_is_judged_like_a_value
+);
 
 const TABLE: &str = "CREATE TABLE {t} (n integer)";
 
@@ -39,5 +43,24 @@ fn the_rest_of_an_array_on_the_path_is_unread() -> Case {
         .rows("SELECT n FROM twice ORDER BY n", ["1", "2", "3"])
         .rows("SELECT n FROM listed ORDER BY n", ["1", "2"])
         .bad(["plain", "wide"].map(|topic| (topic, 0, 1, "unread_field", Some("entry.1"))))
-        .advice([r#"set exclude = ["value.entry.1"]"#])
+        .advice(["Add a table mapping whose rows has that position", r#"set exclude = ["value.entry.1"]"#])
+}
+
+fn an_element_without_rows_is_judged_like_a_value() -> Case {
+    let records = [
+        r#"{"entry":[{"id":7},"beat",42]}"#,
+        r#"{"entry":[{"id":7,"statuses":[{"n":1}]}]}"#,
+        r#"{"entry":[{"id":7},{"messages":[{"n":2}]}]}"#,
+    ];
+    let variants = [
+        ("wide", r#"{ rows = "value.entry.0.messages", exclude = ["value.*"] }"#),
+        ("named", r#"{ rows = "value.entry.0.messages", exclude = ["value.*", "value.entry.0.statuses"] }"#),
+    ];
+    Case::variants(TABLE, &variants, &records.map(v))
+        .bad([
+            ("named", 0, 2, "unread_field", Some("entry.1")),
+            ("wide", 0, 1, "unread_field", Some("entry.0.statuses")),
+            ("wide", 0, 2, "unread_field", Some("entry.1")),
+        ])
+        .advice([r#"set exclude = ["value.*", "value.entry.0.statuses"]"#])
 }

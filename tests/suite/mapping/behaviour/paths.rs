@@ -240,7 +240,7 @@ fn exclude_applies_to_selected_elements() -> Case {
             (
                 "of_rows",
                 "{ rows = 'value.cards.1', columns.doc = { from = 'row', as = 'json-text' }, \
-                           exclude = ['value.cards.pin'] }",
+                           exclude = ['value.cards.pin', 'value.cards.0'] }",
             ),
         ],
         &[v(r#"{"cards":[{"n":1,"pin":7},{"n":2,"pin":8}]}"#)],

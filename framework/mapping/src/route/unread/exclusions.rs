@@ -119,10 +119,7 @@ impl<T: Table> Search<'_, '_, T> {
     /// Returns the widest harmless entry of a mapping for the field at a path.
     fn lasting_entry(&self, mapping: &Mapping<T>, path: &[String]) -> Option<String> {
         // The field may be the rows under another name, and a wide entry would hide that for good.
-        let is_beside_position = |(last, above): (&String, &[String])| {
-            !self.is_in_row && element_index(last).is_some() && self.leads_to_rows(above)
-        };
-        if self.facts().may_have_moved_rows || path.split_last().is_some_and(is_beside_position) {
+        if self.facts().may_have_moved_rows || self.is_beside_position(path) {
             return self.exact_entry(path);
         }
         if !self.is_in_row && self.can_exclude_all_around(mapping) {
@@ -141,6 +138,13 @@ impl<T: Table> Search<'_, '_, T> {
         };
         let candidates = (1..=path.len()).map(|length| &path[..length]);
         candidates.filter(|above| !is_column(above)).find_map(|above| self.exact_entry(above))
+    }
+
+    /// Returns whether a path is that of another element in an array on the way to the rows.
+    pub(super) fn is_beside_position(&self, path: &[String]) -> bool {
+        path.split_last().is_some_and(|(last, above)| {
+            !self.is_in_row && element_index(last).is_some() && self.leads_to_rows(above)
+        })
     }
 
     /// Returns whether `value.*` is harmless in a mapping. It applies to all mappings that take the same value.

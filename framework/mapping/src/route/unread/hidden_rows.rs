@@ -1,10 +1,9 @@
 //! Finds the fields that may hold rows which the option `rows` does not reach. `exclude = ["value.*"]` does
 //! not cover them, because they are what a producer has changed, and not its envelope. There are two kinds:
 //!
-//! - With `rows = "value.entry.0.messages"`, the other elements of `entry`.
-//! - The objects and arrays of a value that lacks the path, such as `body` in place of `data`. A heartbeat
-//! has
-//!   only scalars.
+//! - With `rows = "value.entry.0.messages"`, the other objects and arrays in `entry`.
+//! - The objects and arrays of a value that lacks the path, such as `body` in place of `data`.
+//!   A heartbeat has only scalars.
 
 use std::borrow::Cow;
 
@@ -80,7 +79,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
         let reason = if is_element && !is_under_wildcard {
             self.judge(node).or_else(|| self.judge_hidden_rows().filter(|_| self.step.mapping.is_selection()))
         } else if is_element {
-            self.judge_hidden_rows()
+            self.judge_hidden_rows().filter(|_| is_container)
         } else if !(is_container && is_under_wildcard && self.facts().may_have_moved_rows) {
             None
         } else if is_partly_read && node.raw.starts_with('{') {

@@ -73,6 +73,9 @@ fn describe<T: Table>(first: &Search<'_, '_, T>, searches: &[&Search<'_, '_, T>]
         Some(rows) if first.facts().may_have_moved_rows => {
             (format!("rows = \"{}\" is missing, so nothing reads", Path::Value(rows.clone())), "Correct rows")
         }
+        _ if first.is_beside_position(&first.found.undecided[0]) => {
+            ("nothing reads".to_owned(), "Add a table mapping whose rows has that position")
+        }
         _ => ("nothing reads".to_owned(), "Map what you need in columns"),
     };
 
