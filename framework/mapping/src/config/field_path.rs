@@ -20,6 +20,20 @@ pub(crate) enum FieldPath {
     Schema,
 }
 
+impl FieldPath {
+    /// Returns whether two paths are equal, or one of them leads into the other.
+    pub(crate) fn overlaps(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Row(own), Self::Row(other))
+            | (Self::Record(Path::Value(own)), Self::Record(Path::Value(other)))
+            | (Self::Record(Path::Key(own)), Self::Record(Path::Key(other))) => {
+                own.starts_with(other) || other.starts_with(own)
+            }
+            _ => self == other,
+        }
+    }
+}
+
 impl TryFrom<String> for FieldPath {
     type Error = String;
 

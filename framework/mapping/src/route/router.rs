@@ -511,9 +511,9 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
             let writers = &self.matched[..writers];
             let is_tested_by_writer = |test: FieldTest<'_>| {
                 test.fails_for_zero_time(input)
-                    && writers
-                        .iter()
-                        .any(|other| sections[*other].when().field_paths().any(|path| path == test.path))
+                    && writers.iter().any(|other| {
+                        sections[*other].when().field_paths().any(|path| path.overlaps(test.path))
+                    })
             };
 
             if !writers.contains(&index)

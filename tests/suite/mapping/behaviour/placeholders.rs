@@ -15,6 +15,7 @@ cases!(
     zero_time_meets_exists_false_if_nothing_else_writes_it,
     zero_time_stays_with_the_mapping_that_takes_it,
     zero_time_is_not_hidden_by_a_history,
+    zero_time_stays_with_the_mapping_that_tests_its_object,
     zero_time_keeps_a_row_in_a_filtered_copy,
     zero_time_never_deletes_or_skips_by_its_absence,
 );
@@ -237,6 +238,19 @@ fn zero_time_is_not_hidden_by_a_history() -> Case {
     )
     .rows("SELECT id FROM t ORDER BY id", ["1", "2"])
     .rows("SELECT id FROM history ORDER BY id", ["1", "2", "3"])
+}
+
+fn zero_time_stays_with_the_mapping_that_tests_its_object() -> Case {
+    let both = "mode = 'upsert', delete = 'none', exclude = ['gone']";
+    let live = format!("{{ {both}, when.'value.gone.at'.exists = false }}");
+    let archive = format!("{{ {both}, table = 'archive', when.'value.gone'.exists = true }}");
+    Case::variants(
+        "CREATE TABLE t (id integer PRIMARY KEY); CREATE TABLE archive (id integer PRIMARY KEY)",
+        &[("t", &format!("{live}, {archive}"))],
+        &marked(&["null", r#"{"at":"0001-01-01T00:00:00"}"#]),
+    )
+    .rows("SELECT id FROM t", ["1"])
+    .rows("SELECT id FROM archive", ["2"])
 }
 
 fn zero_time_never_deletes_or_skips_by_its_absence() -> Case {
