@@ -175,7 +175,7 @@ fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
     if section.soft.as_ref().is_some_and(|soft| soft.value == column) && !section.writes_tombstones() {
         let store = match naming_option(place, column).filter(|_| place != column) {
             Some(option) => format!("To write it there, set names = {option:?}"),
-            None => "To store it, map it to another column".to_owned(),
+            None => "To store it, name another column in that option".to_owned(),
         };
         return format!(
             ", and column {column} is filled by the option delete. {store}. To drop it, set {exclude}, which \

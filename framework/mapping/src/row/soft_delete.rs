@@ -2,7 +2,7 @@
 //!
 //! Invariant: a record that is a delete always marks its row.
 
-use oncesink_engine::Reason;
+use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::path::Path;
 
 use super::RowBuilder;
@@ -31,16 +31,19 @@ impl<'b> RowBuilder<'b> {
             return;
         }
 
+        let is_time = mapping.table.columns()[column].takes == AcceptedValueKind::Time;
         let problem = match (self.encode_to_vec(step, column, &own), self.encoded(step, column)) {
             (Ok(own), Ok(Some(written))) if own == written => return,
             (Ok(_), _) => {
                 found.doubt(is_debezium).map(|what| format!("is {what}, which may mean that it has none"))
             }
+            (Err(_), _) if is_time => Some(
+                "does not fit (a number needs the option times, and a local time may need zone)".to_owned(),
+            ),
             (Err(_), _) => Some("does not fit".to_owned()),
         };
 
         // Any time marks a row, but a flag may not.
-        let is_time = mapping.table.columns()[column].takes == AcceptedValueKind::Time;
         match (problem, self.is_deleted(step).unwrap_or(false)) {
             (None, is_delete) if is_time || !is_delete => self.cells[column] = Some(own),
             (Some(problem), false) => note_unclear_mark(step, column, name, &problem),
@@ -51,14 +54,14 @@ impl<'b> RowBuilder<'b> {
 
 #[cold]
 fn note_unclear_mark<T: Table>(step: &RowStep<'_, '_, T>, column: usize, field: &str, problem: &str) {
-    let mapping = step.mapping;
-    let message = format!(
-        "{}: the record's own value for this column of the option delete {problem}. To convert the field, map it \
-         to a column of its own. To drop it from all records, which writes deleted rows as not deleted, set {}",
-        mapping.describe_column(column),
-        mapping.section.excluded.line_with(&[field.to_owned()])
-    );
-    step.input.doubt.note(|| mapping.bad_record(step.input.record, Reason::Ambiguous, message, Some(column)));
+    step.doubt_column(Decision::Placeholder, column, || {
+        format!(
+            "the record's own value for this column of the option delete {problem}. To write the field like any \
+             other, name another column in the option delete. To drop it from all records, which writes deleted \
+             rows as not deleted, set {}",
+            step.mapping.section.excluded.line_with(&[field.to_owned()])
+        )
+    });
 }
 
 /// Returns whether a field of the row is excluded, is tested by a condition, or describes a change event.

@@ -5,9 +5,9 @@ use super::case::{Case, kv, v};
 cases!(
     null_that_hides_a_later_path_needs_a_decision,
     optional_decides_what_an_update_does_to_collected_fields,
-    own_soft_delete_value_is_bad_only_if_it_differs,
+    own_soft_delete_value_is_written_unless_it_is_excluded,
     guess_follows_the_field_of_a_renamed_column,
-    own_deletion_time_is_bad_unless_it_is_a_placeholder,
+    own_deletion_time_is_written_unless_it_is_a_zero_time,
 );
 
 fn null_that_hides_a_later_path_needs_a_decision() -> Case {
@@ -48,7 +48,7 @@ fn optional_decides_what_an_update_does_to_collected_fields() -> Case {
     .rows("SELECT n, count(rest) FROM kept GROUP BY n", ["2|1"])
 }
 
-fn own_soft_delete_value_is_bad_only_if_it_differs() -> Case {
+fn own_soft_delete_value_is_written_unless_it_is_excluded() -> Case {
     let mapping = |options: &str| {
         format!("{{ mode = 'upsert', delete = 'soft:gone', unknown_fields = 'ignore'{options} }}")
     };
@@ -66,20 +66,19 @@ fn own_soft_delete_value_is_bad_only_if_it_differs() -> Case {
             kv("4", r#"{"gone":null}"#),
         ],
     )
-    .bad([("unsaid", 0, 0, "ambiguous", Some("gone"))])
-    .advice([r#"delete_when."value.gone" = true"#, r#"exclude = ["gone"]"#])
-    .rows("SELECT count(*) FROM unsaid WHERE NOT gone", ["4"])
+    .rows("SELECT id FROM unsaid WHERE NOT gone ORDER BY id", ["2", "3", "4"])
+    .rows("SELECT id FROM unsaid WHERE gone", ["1"])
     .rows("SELECT count(*) FROM excluded WHERE NOT gone", ["4"])
     .rows("SELECT id FROM tested WHERE gone", ["1"])
 }
 
-fn own_deletion_time_is_bad_unless_it_is_a_placeholder() -> Case {
+fn own_deletion_time_is_written_unless_it_is_a_zero_time() -> Case {
     Case::variants(
         "CREATE TABLE t (id integer PRIMARY KEY, gone_at timestamptz, doc json)",
         &[("t", "{ mode = 'upsert', delete = 'soft:gone_at', names = 'snake-case', columns.doc = 'value' }")],
         &[kv("1", r#"{"goneAt":"2026-01-02T03:04:05Z"}"#), kv("2", r#"{"goneAt":"0001-01-01T00:00:00Z"}"#)],
     )
-    .bad([("t", 0, 0, "ambiguous", Some("gone_at"))])
+    .rows("SELECT id FROM t WHERE gone_at < '2026-01-03'", ["1"])
     .rows("SELECT id FROM t WHERE gone_at IS NULL", ["2"])
 }
 

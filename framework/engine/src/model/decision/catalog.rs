@@ -395,8 +395,8 @@ decisions! {
         situation: "An entry of `exclude` does not begin with `row.` or `value.`, and matches no field of \
             the records that `check` or a start samples. A stored field has its name, but in another case or \
             at a deeper level. The exact name of a serial, identity or auto-increment column is exempt. A \
-            sink that is already running only warns. `check` and `run` warn about any \
-            other entry that only resembles a sampled field.",
+            sink that is already running only warns. `check` and `run` warn about any other entry that only \
+            resembles a sampled field.",
         options: ["exclude"],
         answers: [
             "Add the path of that field."
@@ -575,7 +575,10 @@ decisions! {
             for none: a blank, `[]`, 0, -1, `false`, the nil UUID, a proto3 default, `NULL`, `\\N`, or a time \
             that is infinite, in the year 9999, or on the first day of 1753, 1900 or 1970 or the day before. \
             The epoch numbers of those days, of 9999-12-31 and of a zero time count too. So does such a time or \
-            a zero time without separators, with the name of its month, as an array, or as MongoDB's `$date`.",
+            a zero time without separators, with the name of its month, as an array, or as MongoDB's `$date`. \
+            A record's own value for the column of a soft delete is unclear too, if it is such a value that \
+            would mark its row, or does not fit. To write that field like any other, name another \
+            column in `delete`.",
         options: ["delete_when", "when"],
         answers: [
             "Test the value instead."

@@ -198,26 +198,39 @@ async fn an_unset_message_gets_a_line_for_each_column() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deletion_time_leads_to_delete_when_under_every_unknown_fields() {
-    for (option, field) in [
-        ("round = false", "deleted_at"),
-        (r#"unknown_fields = "error""#, "deleted_at"),
-        (r#"unknown_fields = "ignore""#, "deleted_at"),
-        (r#"unknown_fields = "add""#, "deleted_at"),
-        (r#"unknown_fields = "merge:rest""#, "deleted_at"),
-        ("round = false", "deletedAt"),
-    ] {
+async fn a_deletion_time_is_written_under_every_unknown_fields() {
+    for policy in ["error", "ignore", "add", "merge:rest"] {
+        let rest =
+            if policy == "merge:rest" { r#","rest":{"deleted_at":"2026-11-30T12:00:00Z"}"# } else { "" };
         offline(&format!(
             r#"
             table   id bigint PRIMARY KEY, deleted_at timestamptz, rest jsonb
-            mapping mode = "upsert"; delete = "soft:deleted_at"; {option}
-            line    {{"key":1,"timestamp":86400000,"value":{{"{field}":"2026-11-30T12:00:00Z"}}}}
+            mapping mode = "upsert"; delete = "soft:deleted_at"; unknown_fields = "{policy}"
+            line    {{"key":1,"value":{{"deleted_at":"2026-11-30T12:00:00Z"}}}}
+            prints  {{"table":"t","upsert":{{"id":1,"deleted_at":"2026-11-30T12:00:00Z"{rest}}}}}
+            "#
+        ))
+        .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_advice_for_a_deletion_time_keeps_that_time() {
+    for (field, steps) in [
+        (r#""deletedAt":"1970-01-03T00:00:00Z""#, r#"mapping <<names = ".*?">>"#),
+        (
+            r#""deleted_at":172800"#,
+            "says <<needs the option times>>\n            mapping times = \"epoch-s\"",
+        ),
+    ] {
+        offline(&format!(
+            r#"
+            table   id bigint PRIMARY KEY, deleted_at timestamptz
+            mapping mode = "upsert"; delete = "soft:deleted_at"
+            line    {{"key":1,"value":{{{field}}}}}
             provoke 0
-            says    <<gets the record's timestamp, not the field's time>>
-            mapping <<set (delete_when\S* = true)>>
-            line    {{"key":2,"value":{{"{field}":null}}}}
-            prints  {{"table":"t","soft-delete":{{"id":1,"deleted_at":"1970-01-02T00:00:00Z"}}}};
-                    {{"table":"t","upsert":{{"id":2,"deleted_at":null}}}}
+            {steps}
+            prints  {{"table":"t","upsert":{{"id":1,"deleted_at":"1970-01-03T00:00:00Z"}}}}
             "#
         ))
         .await;
@@ -239,20 +252,6 @@ async fn a_delete_mark_that_the_sink_writes_anyway_is_accepted() {
         ))
         .await;
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_word_as_a_delete_mark_gets_no_condition_that_deletes_every_row() {
-    let message = offline(
-        r#"
-        table   id bigint PRIMARY KEY, gone text
-        mapping mode = "upsert"; delete = "soft:gone"
-        line    {"key":1,"value":{"gone":"N"}}
-        provoke 0
-        "#,
-    )
-    .await;
-    assert!(message.contains("test it in delete_when") && !message.contains("exists"), "{message}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
