@@ -221,15 +221,23 @@ impl<'s> ColumnTypeEvidence<'s> {
             return Ok(section.key.iter().map(|name| section.naming.column_name(name)).collect());
         }
 
+        let fields = self.fields(&self.keys).into_iter();
         if section.key_from == Some(KeyFrom::Value) {
-            return Err(
+            let has_shards =
+                fields.clone().any(|(name, _)| name == SOURCE_TABLE && self.key_column(&name).is_some());
+            let example = match has_shards {
+                true => format!(
+                    "key = [\"shard\", \"id\"] with columns.shard = \"key.{SOURCE_TABLE}\" and \
+                     ignore_key_fields = [\"id\"], which keeps the equal IDs of several source tables apart"
+                ),
+                false => "key = [\"id\"]".to_owned(),
+            };
+            return Err(format!(
                 "with key_from = \"value\", the record's key need not identify a row; list the key columns, for \
-                 instance key = [\"id\"]"
-                    .to_owned(),
-            );
+                 instance {example}"
+            ));
         }
 
-        let fields = self.fields(&self.keys).into_iter();
         let key = Vec::from_iter(fields.filter_map(|(name, _)| self.key_column(&name)).take(COLUMNS_MAX));
         if key.is_empty() {
             return Err(

@@ -36,6 +36,9 @@ use crate::route::topic::TopicRoutes;
 use crate::row::RowBuilder;
 use crate::table::column::{Column, Table};
 
+/// If more waiting rows than this all fail, the producer has probably changed.
+const OUTLIERS_MAX: usize = 10;
+
 /// The primary key of a table that exists.
 #[derive(Debug)]
 pub struct ExistingPrimaryKey {
@@ -298,12 +301,14 @@ impl<T: Table> PlannedTables<T> {
                 }
             };
 
+        // A pattern does not create a table a second time.
+        let is_dropped = is_named && self.used_tables.contains(&self.full_name(&name).display());
         match missing {
             Some(missing) => {
                 layout.columns.retain(|column| missing.contains(&column.name));
                 self.add_columns(&name, layout.columns);
             }
-            None if section.creates && !lacks_schema && !self.has_reached_limit => {}
+            None if section.creates && !is_dropped && !lacks_schema && !self.has_reached_limit => {}
             None => self.create_table(name, &layout),
         }
         true
@@ -313,9 +318,14 @@ impl<T: Table> PlannedTables<T> {
         self.tables.iter().find(|(name, _)| name.display() == table).map(|(_, table)| &**table)
     }
 
+    /// Returns the name with the schema in which a missing table would be created.
+    fn full_name<'n>(&'n self, name: &'n TableName) -> &'n TableName {
+        self.vacancies.get(name).unwrap_or(name)
+    }
+
     fn create_table(&mut self, name: TableName, layout: &TableLayout) {
         let dialect = self.factory.dialect;
-        let full_name = self.vacancies.get(&name).unwrap_or(&name);
+        let full_name = &self.full_name(&name).clone();
         let mut sql = layout.create(full_name, dialect);
         if self.requires_primary_key {
             sql = generated_key::with_primary_key(&sql, dialect);
@@ -451,7 +461,8 @@ impl<T: Table> PlannedTables<T> {
         let mut rejected = RejectedFields::default();
         let mut router = RecordRouter::new(routes, arena);
         let mut row = RowBuilder::new(mapping, arena);
-        let (mut advice_by_column, mut has_fitting_row) = (BTreeMap::<_, ColumnAdvice>::new(), false);
+        let mut advice_by_column = BTreeMap::<_, ColumnAdvice>::new();
+        let (mut examined_rows, mut has_fitting_row) = (0, false);
         for record in records {
             // An error here means that the record is bad for a reason that no DDL removes.
             let _ = router.route(record, &mut |step| {
@@ -476,6 +487,7 @@ impl<T: Table> PlannedTables<T> {
                     let name = format!("{}.{}", mapping.table.display(), column.name);
                     advice_by_column.entry(name).or_default().add(advice);
                 }
+                examined_rows += 1;
                 has_fitting_row |= needs_no_more;
 
                 let unmapped = row.unmapped_in_row();
@@ -501,8 +513,11 @@ impl<T: Table> PlannedTables<T> {
             });
         }
 
+        // The earlier records of a table that is in use did fit.
+        let may_be_outliers =
+            examined_rows <= OUTLIERS_MAX && self.used_tables.contains(&mapping.table.display());
         for (name, mut advice) in advice_by_column {
-            if !has_fitting_row {
+            if !has_fitting_row && !may_be_outliers {
                 advice.rule_out_dead_letters();
             }
             self.advice.entry(name).or_default().merge(advice);

@@ -96,6 +96,7 @@ async fn tables_are_created_and_extended_but_not_created_again<H: TestDatabase>(
         ("1 3 4".into(), "".into())
     );
     assert!(pipeline.cli("verify").await.out.contains("ev_sale was not compared"));
+    assert!(pipeline.cli("check --ddl").await.out.contains("-- CREATE TABLE"));
 
     assert!(pipeline.cli("reset @ --to stored --reason r").await.assert_success().contains("a new table"));
     pipeline.run_until_end().await;

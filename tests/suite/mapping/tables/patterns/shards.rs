@@ -46,6 +46,20 @@ async fn a_created_key_has_the_shard() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_advised_key_from_the_value_has_the_shard() {
+    let options = "table = 'copy_${value.source.table}', create = true, key_from = 'value'";
+    let (key, column) = (r#"key = ["shard", "id"]"#, format!(r#"columns.shard = "key.{SHARD}""#));
+    let advice = with_two_shards(options, &[]).await.cli("check --ddl").await.out;
+    let advice = advice.replace("\n--", "");
+    let ignored = r#"ignore_key_fields = ["id"]"#;
+    assert!(advice.contains(&format!("{key} with {column} and {ignored}")), "{advice}");
+
+    let pipeline = with_two_shards(&format!("{options}, {key}, {column}, {ignored}"), &[]).await;
+    pipeline.run_until_end().await;
+    assert_eq!(rows(&pipeline, "copy_customer", "id, note").await, "1|eu 2|eu 2|usa");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_table_without_the_shard_stops_under_every_policy() {
     let pipeline = with_two_shards("table = 'copy_${value.source.table}'", &["copy_customer"]).await;
 
