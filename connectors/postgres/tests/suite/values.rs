@@ -30,7 +30,7 @@ async fn values_that_would_be_altered_are_rejected() {
         ("txt", "\"\\ud800\"", InvalidJson),
         ("txt", "{\"hush\":1}", WrongType),
         ("yes", "2", WrongType),
-        ("yes", "\"true\"", WrongType),
+        ("yes", "\"maybe\"", WrongType),
         ("id", "\"hush\"", WrongType),
         ("at", "\"2026-11-30T00:00:00\"", NotATime),
         ("at", "\"infinity\"", NotATime),

@@ -18,7 +18,7 @@ const BAD: &[(&str, &str, Reason)] = &[
     ("bigint unsigned", "18446744073709551616", Reason::OutOfRange),
     ("bigint unsigned", "-1", Reason::OutOfRange),
     ("tinyint(1)", "128", Reason::OutOfRange),
-    ("tinyint(1)", "\"true\"", Reason::NotANumber),
+    ("tinyint(1)", "\"maybe\"", Reason::NotANumber),
     ("bit", "2", Reason::OutOfRange),
     ("bit(5)", "32", Reason::OutOfRange),
     ("bit(5)", "\"101\"", Reason::TooLong),
