@@ -21,6 +21,7 @@ use crate::map::source::ColumnSource;
 use crate::replica::binlog::BinlogReader;
 use crate::route::step::{RowAction, RowStep};
 use crate::row::RowBuilder;
+use crate::table::behaviour::is_numbered;
 use crate::table::column::Table;
 use crate::value::{self, ColumnReadOptions, TIMESTAMP_UNITS, Value};
 
@@ -193,7 +194,7 @@ impl<T: Table> RowStep<'_, '_, T> {
         let (section, name) = (&mapping.section, &mapping.table.columns()[index].name);
         let source = mapping.sources[index].as_ref()?;
 
-        let is_generated = behaviour.sequence_columns.contains(&index)
+        let is_generated = is_numbered(&*mapping.table, index)
             || (behaviour.columns_with_default.contains(&index)
                 && mapping.table.primary_key().contains(name));
         let is_by_name = !section.columns.contains_key(name) && !mapping.key.contains(&index);

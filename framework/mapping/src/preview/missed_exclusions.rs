@@ -21,6 +21,7 @@ use crate::map::source::ColumnSource;
 use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
+use crate::table::behaviour::is_numbered;
 use crate::table::column::Table;
 use crate::value::{self, ValueInterpretation};
 
@@ -48,8 +49,10 @@ pub(super) fn is_possible<T: Table>(mapping: &Mapping<T>) -> bool {
 /// Returns the bare entries, except those that keep a field out of a column whose numbers the database
 /// generates. The name of any other column may also be meant for a nested field, such as `profile.password`.
 fn doubtful_entries<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = &String> {
-    let (columns, generated) = (mapping.table.columns(), &mapping.table.behaviour().sequence_columns);
-    let is_generated = move |entry: &String| generated.iter().any(|column| columns[*column].name == *entry);
+    let is_generated = move |entry: &String| {
+        let index = mapping.table.columns().iter().position(|column| column.name == *entry);
+        index.is_some_and(|index| is_numbered(&*mapping.table, index))
+    };
     mapping.section.excluded.bare_entries().filter(move |entry| !is_generated(entry))
 }
 

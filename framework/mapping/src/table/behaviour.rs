@@ -61,6 +61,18 @@ pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     not_null_columns: Vec::new(),
 };
 
+/// Returns whether the database numbers the rows in a column. That is a sequence, AUTO_INCREMENT, or the rowid
+/// of SQLite, which is a primary key that needs neither a value nor a default.
+pub(crate) fn is_numbered(table: &impl Table, index: usize) -> bool {
+    let (behaviour, column) = (table.behaviour(), &table.columns()[index]);
+    let is_rowid = !column.required
+        && column.type_name.eq_ignore_ascii_case("integer")
+        && !behaviour.columns_with_default.contains(&index)
+        && table.primary_key() == [column.name.as_str()];
+
+    is_rowid || behaviour.sequence_columns.contains(&index)
+}
+
 impl TableBehaviour {
     /// Returns whether a trigger may run for each row.
     pub fn has_row_triggers(&self) -> bool {
