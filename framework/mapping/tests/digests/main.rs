@@ -12,6 +12,7 @@
 //! so it only writes transcripts to compare with those of another commit.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "this is test code")]
 
+mod copies;
 mod corpus;
 mod ddl;
 mod generated;
@@ -93,4 +94,9 @@ fn the_fuzz_corpus_gives_the_recorded_rows_and_errors() {
 #[test]
 fn random_records_give_the_recorded_rows_and_errors() {
     compare("generated", &generated::transcripts());
+}
+
+#[test]
+fn filtered_copies_and_patterns_give_the_recorded_rows_and_errors() {
+    compare("copies", &copies::transcripts());
 }
