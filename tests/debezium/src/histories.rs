@@ -3,10 +3,12 @@
 //! One Kafka Connect [captures](capture) all [histories](script) in every [`Shape`]. The events of each
 //! history then get a topic of their own, in which some are repeated as after a crash of the connector. Each
 //! [variant](variants) of a mapping copies these topics, and must end with the rows of a `SELECT` on the
-//! source. If the sink stops, the answer that it has printed is applied first.
+//! source. If the sink stops, the answer that it has printed is applied first. The [docks] of a history
+//! get the kinds of column that a copy cannot add without asking.
 
 mod capture;
 mod copies;
+mod docks;
 mod script;
 mod topics;
 mod variants;
@@ -25,7 +27,7 @@ use self::variants::VARIANTS;
 use crate::place::Kind;
 
 pub(crate) fn variant_names() -> impl Iterator<Item = &'static str> {
-    VARIANTS.iter().map(|variant| variant.name)
+    VARIANTS.iter().map(|variant| variant.name).chain([docks::VARIANT])
 }
 
 /// A source database, and what it logs about the old version of a row.
@@ -82,21 +84,25 @@ pub(crate) async fn run(
         }
     };
 
+    let is_selected = |variant: &str| only.is_empty() || only.iter().any(|name| name == variant);
     let mut failures = Vec::new();
     let streams = Origin::ALL.into_iter().flat_map(|origin| Shape::ALL.map(|shape| (origin, shape)));
     for (nth_stream, (origin, shape)) in streams.enumerate() {
         let topics = Topics::fill(servers.kafka(), &recording, origin, shape, seeds.clone()).await?;
 
         let variants = VARIANTS.iter().enumerate().filter(|(_, variant)| variant.shapes.contains(&shape));
-        let copies = variants
-            .filter(|(_, variant)| only.is_empty() || only.iter().any(|name| name == variant.name))
-            .map(|(nth, variant)| {
-                // Each variant meets both targets, and so does each stream.
-                let target = [Kind::Postgres, Kind::Mysql][(nth + nth_stream) % 2];
-                TestedCopy { variant, topics: &topics, target }.judge(servers, &recording)
-            });
+        let copies = variants.filter(|(_, variant)| is_selected(variant.name)).map(|(nth, variant)| {
+            // Each variant meets both targets, and so does each stream.
+            let target = [Kind::Postgres, Kind::Mysql][(nth + nth_stream) % 2];
+            TestedCopy { variant, topics: &topics, target }.judge(servers, &recording)
+        });
         let results: Vec<_> = stream::iter(copies).buffered(2).collect().await;
         failures.extend(results.into_iter().filter_map(Result::err));
+
+        if is_selected(docks::VARIANT) {
+            let result = docks::copy(servers, &topics, &recording).await;
+            failures.extend(copies::report(docks::VARIANT, &topics, Kind::Postgres, result).err());
+        }
 
         topics.delete(servers.kafka()).await;
     }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::script::Script;
 use super::variants::VARIANTS;
-use super::{Origin, Shape};
+use super::{Origin, Shape, docks};
 use crate::place::{Kind, Place, Servers};
 
 /// This is long enough to start Connect, or to capture all changes, on a busy machine.
@@ -62,8 +62,9 @@ impl Recording {
 
         let histories = Vec::from_iter(seeds.flat_map(|seed| Origin::ALL.map(|origin| (origin, seed))));
         let mut scripts = Vec::from_iter(histories.iter().map(|(origin, seed)| Script::new(*origin, *seed)));
-        for ((origin, _), script) in histories.iter().zip(&mut scripts) {
+        for ((origin, seed), script) in histories.iter().zip(&mut scripts) {
             place_of(*origin).execute(&script.beginning()).await;
+            place_of(*origin).execute(&docks::beginning(&origin.history(*seed))).await;
         }
 
         let mut connectors = Vec::new();
@@ -89,11 +90,18 @@ impl Recording {
         insert_mark(1).await;
         wait_for_mark(1, kafka, &connectors, &connect).await?;
 
-        for ((origin, _), script) in histories.iter().zip(&mut scripts) {
+        for ((origin, seed), script) in histories.iter().zip(&mut scripts) {
             place_of(*origin).execute(&script.changes()).await;
+            place_of(*origin).execute(&docks::changes(*origin, *seed)).await;
         }
         insert_mark(2).await;
         wait_for_mark(2, kafka, &connectors, &connect).await?;
+
+        for (origin, seed) in &histories {
+            place_of(*origin).execute(&docks::rename(&origin.history(*seed))).await;
+        }
+        insert_mark(3).await;
+        wait_for_mark(3, kafka, &connectors, &connect).await?;
         connect.stop().await;
 
         let mut recording = Self::default();
@@ -101,7 +109,7 @@ impl Recording {
             recording.add_events(connector.shape, kafka.read_committed(&connector.name).await);
         }
         for (origin, seed) in histories {
-            recording.add_rows(place_of(origin), &origin.history(seed)).await;
+            recording.add_rows(place_of(origin), origin, &origin.history(seed)).await;
         }
         Ok(recording)
     }
@@ -123,10 +131,11 @@ impl Recording {
         }
     }
 
-    async fn add_rows(&mut self, place: &Place, history: &str) {
+    async fn add_rows(&mut self, place: &Place, origin: Origin, history: &str) {
         let mut session = place.session().await;
-        for table in VARIANTS.iter().flat_map(|variant| variant.tables) {
-            let query = table.source_query(history);
+        let queries =
+            VARIANTS.iter().flat_map(|variant| variant.tables).map(|table| table.source_query(history));
+        for query in queries.chain([docks::query(origin, history, place.kind)]) {
             let mut rows = session.texts(&query).await;
             rows.sort();
             self.rows.insert(query, rows);
@@ -216,7 +225,7 @@ impl Connector<'_> {
              value.converter=org.apache.kafka.connect.json.JsonConverter
              value.converter.replace.null.with.default=false
              transforms.join.type=org.apache.kafka.connect.transforms.RegexRouter
-             transforms.join.regex=.*[.](boats|berths)_.*
+             transforms.join.regex=.*[.](boats|berths|docks)_.*
              transforms.join.replacement={name}
              {transforms}
              {database}"

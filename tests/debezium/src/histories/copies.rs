@@ -7,7 +7,7 @@ use oncesink_test_support::process::{Launch, program};
 
 use super::Shape;
 use super::capture::{Recording, Rows};
-use super::topics::Topics;
+use super::topics::{Feed, Topics};
 use super::variants::{CopiedTable, Variant};
 use crate::place::{Kind, Place};
 
@@ -22,9 +22,6 @@ pub(super) struct TestedCopy<'t> {
 impl TestedCopy<'_> {
     /// Prints the result, and returns it if it is a failure.
     pub(super) async fn judge(self, servers: &'static Servers, recording: &Recording) -> Result<(), String> {
-        let Topics { origin, shape, .. } = self.topics;
-        let name = format!("{} from {origin:?}, {shape:?}, into {}", self.variant.name, self.target.name());
-
         let place = match self.target {
             Kind::Postgres => Place::in_postgres(servers.postgres(), "copy").await,
             Kind::Mysql => Place::in_mysql(servers.mysql().await, "copy").await,
@@ -32,13 +29,15 @@ impl TestedCopy<'_> {
         let tables = Vec::from_iter(self.tables().map(|(table, history)| table.create(history, self.target)));
         place.execute(&tables).await;
 
+        let queries = self.tables().map(|(table, history)| {
+            let name = format!("{}_{history}", table.name);
+            (name, table.source_query(history), table.copy_query(history, self.target))
+        });
         let result = async {
             let how = self.write(servers, &place).await?;
-            Ok(format!("{} rows are equal {how}", self.compare(&place, recording).await?))
+            Ok(format!("{} rows are equal {how}", compare(&place, recording, queries).await?))
         };
-        let result: Result<String, String> = result.await;
-        println!("{name}: {}", result.as_deref().unwrap_or("FAILED"));
-        result.map(drop).map_err(|error| format!("{name}: {error}"))
+        report(self.variant.name, self.topics, self.target, result.await)
     }
 
     fn tables(&self) -> impl Iterator<Item = (&CopiedTable, &str)> {
@@ -50,15 +49,8 @@ impl TestedCopy<'_> {
     async fn write(&self, servers: &Servers, place: &Place) -> Result<String, String> {
         let answer = self.variant.answer;
         let run = async |answer: Option<&str>| {
-            let file = self.configuration(servers, place, answer);
-            for arguments in [&["migrate"][..], &["run", "--until-end"]] {
-                let command = Launch::new(program()).file("oncesink.toml", &file);
-                let process = command.args(arguments.iter().copied()).start();
-                if process.wait_exit(TIMEOUT).await != 0 {
-                    return Err(process.text());
-                }
-            }
-            Ok(())
+            run_to_end(&configuration(servers, place, self.topics, self.variant.feed, &self.mappings(answer)))
+                .await
         };
 
         // An update that does not say so looks like an insert, so the manual asks for the option in advance.
@@ -77,7 +69,7 @@ impl TestedCopy<'_> {
         }
     }
 
-    fn configuration(&self, servers: &Servers, place: &Place, answer: Option<&str>) -> String {
+    fn mappings(&self, answer: Option<&str>) -> String {
         let Self { variant, topics, target } = self;
 
         let skip = variant.skip.map(|when| format!(r#"{{ mode = "skip", when = {{ {when} }} }}"#));
@@ -100,40 +92,77 @@ impl TestedCopy<'_> {
             Shape::Flattened | Shape::Unmarked => ("value", "value.__table"),
         };
         let mappings = Vec::from_iter(skip.into_iter().chain(copies).chain(rest));
-        let mappings = mappings.join(", ").replace("ROW", row).replace("TABLE", table);
-
-        // Small batches put their boundaries between the events of a row.
-        format!(
-            "[kafka]\nbrokers = {:?}\n[http]\nlisten = \"127.0.0.1:0\"\n[sinks.{}]\ntopics = {:?}\n\
-             batch.rows = 50\ntarget = {{ kind = {:?}, url = {:?} }}\ntable = [{mappings}]\n",
-            servers.kafka().bootstrap(),
-            place.name,
-            Vec::from_iter(topics.histories.iter().map(|history| topics.name(variant.feed, history))),
-            target.name(),
-            place.url,
-        )
+        mappings.join(", ").replace("ROW", row).replace("TABLE", table)
     }
+}
 
-    /// Returns the number of rows if all tables are equal, and otherwise describes those that are not.
-    async fn compare(&self, place: &Place, recording: &Recording) -> Result<usize, String> {
-        let mut session = place.session().await;
-        let (mut count, mut differences) = (0, Vec::new());
-        for (table, history) in self.tables() {
-            let query = table.source_query(history);
-            let expected = recording.rows.get(&query).ok_or(format!("the recording lacks {query}"))?;
-            let mut actual = session.texts(&table.copy_query(history, self.target)).await;
-            actual.sort();
+/// Prints the result of a variant, and returns it if it is a failure.
+pub(super) fn report(
+    variant: &str,
+    topics: &Topics,
+    target: Kind,
+    result: Result<String, String>,
+) -> Result<(), String> {
+    let name = format!("{variant} from {:?}, {:?}, into {}", topics.origin, topics.shape, target.name());
+    println!("{name}: {}", result.as_deref().unwrap_or("FAILED"));
+    result.map(drop).map_err(|error| format!("{name}: {error}"))
+}
 
-            count += expected.len();
-            if actual != *expected {
-                let (missing, extra) = (only_in(expected, &actual), only_in(&actual, expected));
-                differences.push(format!("\n  {}_{history} lacks {missing}, and has {extra}", table.name));
-            }
+pub(super) fn configuration(
+    servers: &Servers,
+    place: &Place,
+    topics: &Topics,
+    feed: Feed,
+    mappings: &str,
+) -> String {
+    // Small batches put their boundaries between the events of a row.
+    format!(
+        "[kafka]\nbrokers = {:?}\n[http]\nlisten = \"127.0.0.1:0\"\n[sinks.{}]\ntopics = {:?}\n\
+         batch.rows = 50\ntarget = {{ kind = {:?}, url = {:?} }}\ntable = [{mappings}]\n",
+        servers.kafka().bootstrap(),
+        place.name,
+        Vec::from_iter(topics.histories.iter().map(|history| topics.name(feed, history))),
+        place.kind.name(),
+        place.url,
+    )
+}
+
+/// Runs the sink of a configuration to the end of its topics, and returns its log if it stops.
+pub(super) async fn run_to_end(file: &str) -> Result<(), String> {
+    for arguments in [&["migrate"][..], &["run", "--until-end"]] {
+        let command = Launch::new(program()).file("oncesink.toml", file);
+        let process = command.args(arguments.iter().copied()).start();
+        if process.wait_exit(TIMEOUT).await != 0 {
+            return Err(process.text());
         }
-
-        assert!(count > 0, "the source of {} is empty, so comparing it proves nothing", self.variant.name);
-        if differences.is_empty() { Ok(count) } else { Err(differences.concat()) }
     }
+    Ok(())
+}
+
+/// Returns the number of rows if all tables are equal, and otherwise describes those that are not. Each table
+/// is given by its name, the recorded query on the source, and the query on the copy.
+pub(super) async fn compare(
+    place: &Place,
+    recording: &Recording,
+    tables: impl Iterator<Item = (String, String, String)>,
+) -> Result<usize, String> {
+    let mut session = place.session().await;
+    let (mut count, mut differences) = (0, Vec::new());
+    for (name, source_query, copy_query) in tables {
+        let expected =
+            recording.rows.get(&source_query).ok_or(format!("the recording lacks {source_query}"))?;
+        let mut actual = session.texts(&copy_query).await;
+        actual.sort();
+
+        count += expected.len();
+        if actual != *expected {
+            let (missing, extra) = (only_in(expected, &actual), only_in(&actual, expected));
+            differences.push(format!("\n  {name} lacks {missing}, and has {extra}"));
+        }
+    }
+
+    assert!(count > 0, "the source is empty, so comparing it proves nothing");
+    if differences.is_empty() { Ok(count) } else { Err(differences.concat()) }
 }
 
 /// Counts the rows that `others` does not have, and shows the first of them.
@@ -145,7 +174,7 @@ fn only_in(rows: &Rows, others: &Rows) -> String {
 }
 
 /// Returns the last lines of a log that report no ordinary progress.
-fn errors(log: &str) -> String {
+pub(super) fn errors(log: &str) -> String {
     let lines = Vec::from_iter(log.lines().filter(|line| !line.contains("INFO")));
     lines[lines.len().saturating_sub(4)..].iter().flat_map(|line| ["\n  ", line]).collect()
 }

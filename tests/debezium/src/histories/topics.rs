@@ -14,6 +14,7 @@ use super::{Origin, Shape};
 pub(super) enum Feed {
     Boats,
     BoatsAndBerths,
+    Docks,
 }
 
 /// The topics of all histories that have one origin and one shape.
@@ -39,12 +40,15 @@ impl Topics {
         let mut records = Vec::new();
         for (seed, history) in seeds.zip(&topics.histories) {
             let events = recording.events.get(history).ok_or(format!("the seed {seed} was not captured"))?;
-            let events = Vec::from_iter(events.iter().filter(|event| event.shape == shape));
+            let events = events.iter().filter(|event| event.shape == shape);
+            let (docks, events): (Vec<_>, Vec<_>) =
+                events.partition(|event| event.table.starts_with("docks"));
+            records
+                .extend(docks.into_iter().map(|event| (topics.name(Feed::Docks, history), record_of(event))));
 
             // Half of the histories have no repetitions, which could heal a copy as well as harm it.
             for event in if seed % 2 == 0 { events } else { with_repetitions(&events, seed) } {
-                let record = Record::to(0).key(&*event.key);
-                let record = event.value.iter().fold(record, |record, value| record.value(&**value));
+                let record = record_of(event);
                 if event.table.starts_with("boats") {
                     records.push((topics.name(Feed::Boats, history), record.clone()));
                 }
@@ -65,10 +69,15 @@ impl Topics {
     }
 
     fn all(&self) -> impl Iterator<Item = String> {
-        let names =
-            |history: &String| [Feed::Boats, Feed::BoatsAndBerths].map(|feed| self.name(feed, history));
+        let names = |history: &String| {
+            [Feed::Boats, Feed::BoatsAndBerths, Feed::Docks].map(|feed| self.name(feed, history))
+        };
         self.histories.iter().flat_map(names)
     }
+}
+
+fn record_of(event: &Event) -> Record {
+    event.value.iter().fold(Record::to(0).key(&*event.key), |record, value| record.value(&**value))
 }
 
 /// Returns the events as a connector sends them that crashes now and then, and resumes at an earlier one.
