@@ -46,8 +46,8 @@ pub(crate) async fn find_tables(tx: &mut Tx, names: &[TableName]) -> Result<Vec<
     Ok(found.collect())
 }
 
-/// Returns those of the missing tables that may exist. `information_schema` lists only the tables on which the
-/// account has a privilege.
+/// Returns those of the missing tables that may exist. `information_schema` lists only the tables on which
+/// the account has a privilege.
 pub(crate) async fn hidden_tables(
     tx: &mut Tx,
     missing: &[TableName],

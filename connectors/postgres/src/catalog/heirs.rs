@@ -69,8 +69,8 @@ struct StoredWrite<'w> {
     table: &'w str,
 }
 
-/// No format is stored, so another group counts only if its topic ends with the heir's name, as Debezium's do.
-/// It might otherwise have filled a partition with plain records.
+/// No format is stored, so another group counts only if its topic ends with the heir's name, as Debezium's
+/// do. It might otherwise have filled a partition with plain records.
 fn is_any_copied(writes: &[StoredWrite<'_>], parent: &str, heirs: &HashSet<&str>) -> bool {
     let of_parent = writes.iter().filter(|write| write.table == parent);
     let own_groups = HashSet::<&str>::from_iter(of_parent.map(|write| write.group));

@@ -100,8 +100,8 @@ pub trait Database: Send + Sync + 'static {
         Err(Failure::configuration("this connector does not support a field in table").into())
     }
 
-    /// Returns those of the tables that were not found which may exist, because the account could not see them.
-    /// This can make statements fail, so the transaction must not be one that commits.
+    /// Returns those of the tables that were not found which may exist, because the account could not see
+    /// them. This can make statements fail, so the transaction must not be one that commits.
     #[doc(hidden)]
     async fn hidden_tables(
         tx: &mut Self::Tx,

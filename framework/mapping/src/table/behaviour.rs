@@ -61,8 +61,8 @@ pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     not_null_columns: Vec::new(),
 };
 
-/// Returns whether the database numbers the rows in a column. That is a sequence, AUTO_INCREMENT, or the rowid
-/// of SQLite, which is a primary key that needs neither a value nor a default.
+/// Returns whether the database numbers the rows in a column. That is a sequence, AUTO_INCREMENT, or the
+/// rowid of SQLite, which is a primary key that needs neither a value nor a default.
 pub(crate) fn is_numbered(table: &impl Table, index: usize) -> bool {
     let (behaviour, column) = (table.behaviour(), &table.columns()[index]);
     let is_rowid = !column.required

@@ -56,8 +56,8 @@ pub(super) fn changes(origin: Origin, seed: u64) -> Vec<String> {
     statements
 }
 
-/// Returns the statements that rename the last column. The connector must have caught up, because it reads the
-/// default of a column from the current catalog of Postgres.
+/// Returns the statements that rename the last column. The connector must have caught up, because it reads
+/// the default of a column from the current catalog of Postgres.
 pub(super) fn rename(history: &str) -> [String; 2] {
     [
         format!("ALTER TABLE docks_{history} RENAME COLUMN tier TO plan"),
