@@ -140,8 +140,8 @@ fn only_internal_modules_members_and_macros_are_hidden() {
 /// A new database should need only a folder in `connectors/` and an entry in the registry.
 #[test]
 fn engine_does_not_name_any_database() {
-    /// These files only have the headings of the manual, and the text of one of its pages.
-    const MANUAL: [&str; 2] = ["util/manual.rs", "model/decision/catalog.rs"];
+    /// This file only has the headings of the manual.
+    const MANUAL: &str = "util/manual.rs";
 
     fn code(folder: &Path, found: &mut usize) {
         for entry in fs::read_dir(folder).expect("a folder of the tree") {
@@ -152,10 +152,7 @@ fn engine_does_not_name_any_database() {
                 if !["tests", "model_check"].contains(&&*name) {
                     code(&path, found);
                 }
-            } else if name.ends_with(".rs")
-                && name != "tests.rs"
-                && !MANUAL.iter().any(|file| path.ends_with(file))
-            {
+            } else if name.ends_with(".rs") && name != "tests.rs" && !path.ends_with(MANUAL) {
                 let text = fs::read_to_string(&path).expect("a source");
                 let product = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default();
                 for line in product.lines().filter(|line| !line.trim_start().starts_with("//")) {

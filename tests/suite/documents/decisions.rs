@@ -1,107 +1,79 @@
-//! Generates the reference page of the decisions, and checks that the manual has the current one.
+//! The reference page of the decisions agrees with the code. The tests that follow each answer compare the
+//! answers with their cases.
 
-use oncesink::internal::{Decision, DecisionScope};
-use oncesink::plan::ManualSection;
-use oncesink_test_support::documents::{Page, root};
+use oncesink::internal::Decision;
+use oncesink_test_support::documents::Page;
 
-use super::form::{WIDTH, anchor};
-
-const PAGE: &str = "docs/reference/decisions.md";
-const REGENERATE: &str = "ONCESINK_WRITE_MANUAL=1 scripts/test documents::decisions";
-
-const INTRODUCTION: &str = r#"# Decisions
-
-If a record or a table mapping can have several meanings, oncesink asks you to choose one. Its
-message names the decision, and gives the answers:
-
-```text
-decision null_rows: public.lines: rows = "value.lines" is null or leads through a null, which may
-mean that the stored rows were removed. To keep them, set null_rows = "keep". To delete them, set
-null_rows = "delete"
-```
-
-Apply one answer, and restart the sink. The names are stable. In JSON, the log and the commands
-`status`, `check`, `preview` and `dead-letters replay` show the name in the member `decision`.
-
-A record that needs a decision is a [bad record](../operations/bad-records.md), with one of the
-usual [reason codes](reason-codes.md). `on_bad_record = "skip"` drops it only if that code is not
-`ambiguous`, `unread_field` or `lone_tombstone`.
-
-After an [upgrade](../operations/upgrading.md), a sink can need a decision that it did not ask for
-before. To go on writing the same rows, choose the answer whose effect names the *earlier builds*.
-Some decisions have no such answer."#;
-
-fn page() -> String {
-    let sections = Decision::ALL.iter().copied().map(section);
-    Vec::from_iter([INTRODUCTION.to_owned()].into_iter().chain(sections)).join("\n\n") + "\n"
+/// What the page says about one decision.
+pub(crate) struct DecisionEntry {
+    name: String,
+    /// The text of the entry, in a single line.
+    text: String,
+    /// The first cell of each row in the table of answers.
+    pub(crate) answers: Vec<String>,
 }
 
-fn section(decision: Decision) -> String {
-    let code = decision.reason().code();
-    let stop = match decision.scope() {
-        DecisionScope::Record => format!("The record is bad, with the code `{code}`."),
-        DecisionScope::Mapping => "The mapping is refused.".to_owned(),
-        DecisionScope::MappingOrRecord => {
-            format!("Either the mapping is refused, or the record is bad, with the code `{code}`.")
-        }
-    };
-    let text = wrapped(&format!("{} {stop} See {}.", decision.situation(), link(decision.manual())));
+impl DecisionEntry {
+    fn all() -> Vec<Self> {
+        let page = Page::read("docs/reference/decisions.md");
+        page.text.split("\n### ").skip(1).map(Self::parse).collect()
+    }
 
-    let rows = decision.answers().iter().map(|answer| format!("\n| {} | {} |", answer.action, answer.effect));
-    format!(
-        "## `{}`\n\n{text}\n\n| Answer | Effect on the rows |\n|---|---|{}",
-        decision.name(),
-        String::from_iter(rows)
-    )
-}
+    pub(crate) fn of(decision: Decision) -> Self {
+        Self::all()
+            .into_iter()
+            .find(|entry| entry.name == decision.name())
+            .expect("an entry for each decision")
+    }
 
-/// Returns a link with the text of the cited heading, or else with the title of the page.
-fn link(section: ManualSection) -> String {
-    let citation = section.to_string();
-    let (page, wanted) = match citation.split_once("\" in ") {
-        Some((heading, page)) => (page, Some(anchor(heading))),
-        None => citation.split_once('#').map_or((&*citation, None), |(page, id)| (page, Some(id.to_owned()))),
-    };
+    fn parse(section: &str) -> Self {
+        let (heading, body) = section.split_once('\n').expect("a heading and a text");
+        let table = body.lines().skip_while(|line| *line != "| Answer | Effect on the rows |").skip(2);
+        let first_cell = |row: &str| Some(row.strip_prefix("| ")?.split(" | ").next()?.to_owned());
 
-    let text = Page::read(page);
-    let mut headings = text.prose().into_iter().map(|(_, line)| line).filter(|line| line.starts_with('#'));
-    let heading =
-        headings.find(|line| wanted.as_ref().is_none_or(|id| *id == anchor(line))).expect(&citation);
-
-    let fragment = wanted.map(|id| format!("#{id}")).unwrap_or_default();
-    format!("[{}]({}{fragment})", heading.trim_start_matches(['#', ' ']), page.replacen("docs", "..", 1))
-}
-
-/// Wraps a paragraph, but never within code.
-fn wrapped(paragraph: &str) -> String {
-    let mut is_in_code = false;
-    let words = paragraph.split(|letter: char| {
-        is_in_code ^= letter == '`';
-        letter == ' ' && !is_in_code
-    });
-
-    let mut lines: Vec<String> = Vec::new();
-    for word in words {
-        match lines.last_mut() {
-            Some(line) if line.len() + word.len() < WIDTH => line.extend([" ", word]),
-            _ => lines.push(word.to_owned()),
+        Self {
+            name: heading.trim_matches('`').to_owned(),
+            text: Vec::from_iter(body.split_whitespace()).join(" "),
+            answers: table.map_while(first_cell).collect(),
         }
     }
-    lines.join("\n")
 }
 
 #[test]
-fn the_reference_page_is_current() {
-    if std::env::var_os("ONCESINK_WRITE_MANUAL").is_some() {
-        std::fs::write(root().join(PAGE), page()).expect(PAGE);
+fn every_decision_has_an_entry_with_answers() {
+    let entries = DecisionEntry::all();
+
+    let names = Vec::from_iter(entries.iter().map(|entry| entry.name.as_str()));
+    assert_eq!(names, Vec::from_iter(Decision::ALL.iter().map(|decision| decision.name())));
+    for entry in &entries {
+        assert!(!entry.answers.is_empty(), "{} has no answer", entry.name);
     }
-    assert!(Page::read(PAGE).text == page(), "{PAGE} is out of date. Run: {REGENERATE}");
 }
 
 #[test]
-fn every_option_of_a_decision_is_in_the_configuration_reference() {
+fn every_entry_names_the_code_of_its_bad_records_or_refuses_the_mapping() {
+    for decision in Decision::ALL.iter().copied() {
+        let text = DecisionEntry::of(decision).text;
+        match text.split_once("with the code `").and_then(|(_, rest)| rest.split_once('`')) {
+            Some((code, _)) => assert_eq!(code, decision.reason().code(), "{}", decision.name()),
+            None => assert!(text.contains("is refused"), "{} does not say what stops", decision.name()),
+        }
+    }
+}
+
+#[test]
+fn every_option_that_an_answer_sets_is_in_the_configuration_reference() {
     let reference = Page::read("docs/reference/configuration.md").text;
-    for option in Decision::ALL.iter().flat_map(|decision| decision.options()) {
+    let answers = Vec::from_iter(DecisionEntry::all().into_iter().flat_map(|entry| entry.answers));
+
+    let code_spans = answers.iter().flat_map(|answer| answer.split('`').skip(1).step_by(2));
+    let mut options = Vec::from_iter(code_spans.filter_map(|span| Some(span.split_once(" = ")?.0)));
+    options.retain(|name| name.chars().all(|letter| letter.is_ascii_lowercase() || letter == '_'));
+    // These are two tests of a condition, and a setting of MySQL.
+    options.retain(|name| !["exists", "matches", "binlog_row_image"].contains(name));
+
+    assert!(options.len() > 20, "{options:?}");
+    for option in options {
         assert!(reference.contains(&format!("\n### `{option}`\n")), "{option}");
     }
 }

@@ -4,7 +4,7 @@ mod architecture;
 mod citations;
 mod codes;
 mod configurations;
-mod decisions;
+pub(crate) mod decisions;
 mod form;
 mod metrics;
 mod pipeline;

@@ -13,26 +13,6 @@ use crate::model::error::{BadRecord, Failure, Reason};
 
 const LABEL: &str = "decision ";
 
-/// What waits for a decision.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DecisionScope {
-    /// A record is bad.
-    Record,
-    /// A table mapping is refused before it reads a record.
-    Mapping,
-    /// The mapping is refused if the cause is certain without a record. Otherwise, a record is bad.
-    MappingOrRecord,
-}
-
-/// One way to make a decision. Its texts are Markdown.
-#[derive(Clone, Copy, Debug)]
-pub struct DecisionAnswer {
-    /// What the user does.
-    pub action: &'static str,
-    /// What that does to the rows.
-    pub effect: &'static str,
-}
-
 impl Decision {
     /// Returns the reason of a record that is bad only because it needs this decision.
     pub const fn reason(self) -> Reason {

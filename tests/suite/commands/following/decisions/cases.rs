@@ -15,7 +15,7 @@ pub(super) struct Case {
     pub(super) setting: Setting,
     /// The steps that provoke the message. They are repeated before each answer.
     pub(super) stop: &'static str,
-    /// The steps for each of [`Decision::answers`], in the same order.
+    /// The steps for each answer that the reference page of the decisions gives, in the same order.
     pub(super) answers: &'static [&'static str],
 }
 

@@ -11,6 +11,7 @@ use oncesink_test_support::redis::RedisServer;
 use self::cases::{Setting, case};
 use self::offline::OfflineSession;
 use super::script::{Session, split_word};
+use crate::documents::decisions::DecisionEntry;
 use crate::harness::{Mysql, TestDatabase};
 
 /// Performs the steps of a case.
@@ -78,13 +79,20 @@ fn steps(text: &str) -> Vec<String> {
     steps
 }
 
+#[test]
+fn every_answer_in_the_manual_has_steps() {
+    for decision in Decision::ALL.iter().copied() {
+        let answers = DecisionEntry::of(decision).answers;
+        assert_eq!(case(decision).answers.len(), answers.len(), "{}: {answers:#?}", decision.name());
+    }
+}
+
 async fn follow_every_answer<P: Performer>(setting: Setting) {
     for decision in Decision::ALL.iter().copied().filter(|decision| case(*decision).setting == setting) {
         let (name, case) = (decision.name(), case(decision));
-        assert_eq!(case.answers.len(), decision.answers().len(), "{name} needs steps for each answer");
 
-        for (answer, text) in decision.answers().iter().zip(case.answers) {
-            println!("== {name}: {}", answer.action);
+        for (answer, text) in DecisionEntry::of(decision).answers.iter().zip(case.answers) {
+            println!("== {name}: {answer}");
             let mut performer = P::start().await;
             for step in steps(case.stop) {
                 performer.step(&step).await;
