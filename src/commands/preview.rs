@@ -238,7 +238,7 @@ fn show(
             target.to_owned(),
             RecordOutcome::Bad {
                 reason: bad.code(),
-                decision: Decision::named_in(&bad.message).map(Decision::name),
+                decision: bad.decision.map(Decision::name),
                 column: bad.column,
                 message: bad.message,
             },

@@ -398,7 +398,11 @@ fn partition_status(
         partition: partition.partition,
         level,
         state: found.state,
-        decision: found.reason.as_deref().and_then(Decision::named_in).map(|known| known.name().to_owned()),
+        decision: found
+            .reason
+            .as_deref()
+            .and_then(Decision::of_stored_reason)
+            .map(|known| known.name().to_owned()),
         state_reason: found.reason,
         stored_state: row.and_then(|row| row.state.clone()),
         stored_state_reason: row.and_then(|row| row.state_reason.clone()),

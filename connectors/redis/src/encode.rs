@@ -204,7 +204,7 @@ impl<'b> RowEncoder<'_, '_, 'b> {
         let mut all = Vec::new();
         if mapping.takes_all_fields {
             let wanted = |name: &str| mapping.fields.iter().all(|(own, _)| own != name);
-            all = self.row.fields(wanted).map_err(|fault| self.bad(fault.reason, &fault.what))?;
+            all = self.row.fields(wanted).map_err(|fault| self.bad_for(fault))?;
             found.is_partial |= all.iter().any(|(_, value)| *value == Extracted::Missing);
         }
         for (name, index) in &mapping.fields {
@@ -270,8 +270,15 @@ impl<'b> RowEncoder<'_, '_, 'b> {
     #[cold]
     fn bad_value(&self, index: usize, fault: &ConversionError) -> Box<BadRecord> {
         let name = self.mapping.value_name(index);
-        let mut bad = self.bad(fault.reason, &format!("{name} is {}", fault.what));
+        let mut bad = self.bad_for(fault.clone().with_prefix(&format!("{name} is ")));
         bad.column = Some(name.to_owned());
+        bad
+    }
+
+    #[cold]
+    fn bad_for(&self, fault: ConversionError) -> Box<BadRecord> {
+        let mut bad = self.bad(fault.reason, &fault.what);
+        bad.decision = fault.decision;
         bad
     }
 

@@ -106,14 +106,9 @@ impl Operation {
     }
 
     pub(crate) fn bad_record(&self, reason: Reason, why: &str) -> BadRecord {
-        BadRecord {
-            place: self.place.clone(),
-            offset: self.offset,
-            reason,
-            message: format!("{}: {why}", self.name),
-            sql_state: None,
-            table: Some(self.name.to_string()),
-            column: None,
-        }
+        let mut bad =
+            BadRecord::new(self.place.clone(), self.offset, reason, format!("{}: {why}", self.name));
+        bad.table = Some(self.name.to_string());
+        bad
     }
 }

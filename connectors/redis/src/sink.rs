@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use oncesink_engine::entries::{EntryStore, EntryTx};
-use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::sink::{BuiltInSink, Provenance, RecordJudgement, SinkFacts};
 use oncesink_engine::{
     Account, Batch, Encoded, Failure, MappingSummary, Preview, Record, Sink, SinkError, Statements, Touches,
@@ -189,9 +188,7 @@ impl SinkFacts for RedisSink {
             (Ok(operations), _) => Some(RecordJudgement::good(!operations.is_empty())),
             (Err(SinkError::Bad(mut bad)), RecordJudgement::Bad { mut problems, .. }) => {
                 let first = bad.pop()?;
-                problems.retain(|other| {
-                    Decision::named_in(&other.message).is_some() && !first.message.contains(&other.message)
-                });
+                problems.retain(|other| other.decision.is_some() && !first.message.contains(&other.message));
                 Some(RecordJudgement::Bad {
                     reason: first.reason,
                     problems: [vec![first], problems].concat(),

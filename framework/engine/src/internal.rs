@@ -6,7 +6,7 @@ pub use crate::clients::credentials::aws::RdsIamLogin;
 pub use crate::clients::diagnose;
 pub use crate::model::batch::PartitionTail;
 pub use crate::model::custom_sink;
-pub use crate::model::decision::Decision;
+pub use crate::model::decision::{Decision, Explanation};
 pub use crate::model::error::FailureCause;
 pub use crate::model::preview::OrderedVersion;
 pub use crate::model::suspicion::SuspectedCause;

@@ -386,9 +386,7 @@ impl<'b> ExtractedRow<'_, 'b> {
             }
             match self.bytes_of(cell, converter) {
                 Ok(value) => Ok((name, value)),
-                Err(ConversionError { reason, what }) => {
-                    Err(ConversionError::new(reason, format!("field {} is {what}", names::field(&name))))
-                }
+                Err(fault) => Err(fault.with_prefix(&format!("field {} is ", names::field(&name)))),
             }
         };
         members.map(extract).collect()

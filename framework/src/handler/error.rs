@@ -5,7 +5,7 @@ use std::fmt;
 
 use anyhow::Chain;
 use oncesink_engine::internal::custom_sink::{self, classify_missing_row};
-use oncesink_engine::{BadRecord, Class, DataError, Failure, Record, SinkError};
+use oncesink_engine::{Class, DataError, Failure, Record, SinkError};
 use sqlx::error::DatabaseError;
 
 use super::standard;
@@ -54,13 +54,10 @@ pub(super) fn attribute_to(error: SinkError, record: &Record<'_>) -> SinkError {
     match &failure.data {
         Some(data) if failure.class == Class::BadRecord && !custom_sink::needs_search(&failure) => {
             let DataError { reason, table, column } = (**data).clone();
-            BadRecord {
-                sql_state: failure.sql_state,
-                table,
-                column,
-                ..record.bad_record(reason, failure.message)
-            }
-            .into()
+            let mut bad = record.bad_record(reason, failure.message.as_str());
+            (bad.table, bad.column, bad.decision) = (table, column, failure.decision());
+            bad.sql_state = failure.sql_state;
+            bad.into()
         }
         _ => {
             let position = format!("{}@{}", record.topic_partition(), record.offset());

@@ -15,10 +15,10 @@ use oncesink_engine::internal::attempt::{
     CommitGate, EndedAttempt, ErasedConnector, PhaseDurations, SinkConnection, TransactionOutcome,
     WriteAttempt,
 };
-use oncesink_engine::internal::custom_sink::DEFAULT_TIMEOUT;
+use oncesink_engine::internal::custom_sink::{DEFAULT_TIMEOUT, copy_failure};
 use oncesink_engine::internal::members::AcceptedRows;
 use oncesink_engine::store::{Claim, Fence, Identity, Settled, Step, Store, Wanted};
-use oncesink_engine::{BadRecord, Batch, Class, ConfigSource, Failure, Part, Reason, Sink, TopicPartition};
+use oncesink_engine::{BadRecord, Batch, Class, ConfigSource, Failure, Part, Sink, TopicPartition};
 use uuid::Uuid;
 
 use super::report::ScenarioFailure;
@@ -404,14 +404,7 @@ fn split_batch(mut parts: Vec<Part>, failure: &Failure) -> Result<Vec<Vec<Part>>
         return Ok(vec![vec![left], vec![right]]);
     }
     let offset = part.records().next().map(|record| record.offset()).ok_or_else(refused)?;
-    let bad = BadRecord {
-        place: part.topic_partition().clone(),
-        offset,
-        reason: failure.data.as_ref().map_or(Reason::ServerData, |data| data.reason),
-        message: failure.to_string(),
-        sql_state: failure.sql_state.clone(),
-        table: failure.data.as_ref().and_then(|data| data.table.clone()),
-        column: failure.data.as_ref().and_then(|data| data.column.clone()),
-    };
+    let mut bad = copy_failure(failure).into_bad_record(part.topic_partition().clone(), offset);
+    bad.message = failure.to_string();
     if part.set_aside(bad) { Ok(vec![vec![part]]) } else { Err(refused()) }
 }

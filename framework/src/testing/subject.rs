@@ -259,15 +259,7 @@ pub(crate) fn identity(owner: &str) -> Identity {
 }
 
 fn bad(place: TopicPartition, offset: i64) -> BadRecord {
-    BadRecord {
-        place,
-        offset,
-        reason: Reason::Rejected,
-        message: "set aside by the kit".to_owned(),
-        sql_state: None,
-        table: None,
-        column: None,
-    }
+    BadRecord::new(place, offset, Reason::Rejected, "set aside by the kit")
 }
 
 /// Parses the connector's own options.

@@ -7,9 +7,9 @@
 use std::collections::{BTreeSet, HashMap};
 
 use oncesink::config::{OnBadRecord, SinkSection};
-use oncesink::internal::Decision;
-use oncesink::internal::offline::{DdlPlan, without_advice};
+use oncesink::internal::offline::DdlPlan;
 use oncesink::internal::sink::RecordJudgement;
+use oncesink::internal::{Decision, Explanation};
 use oncesink::{BadRecord, Reason, Record, command_hints};
 
 use super::report::CheckFinding;
@@ -90,7 +90,7 @@ impl TopicCauses {
             }
 
             // An event from before a rename would advise renaming the column back.
-            problems.retain(|problem| is_waiting || decision(problem) != Some(Decision::RenamedColumn));
+            problems.retain(|problem| is_waiting || problem.decision != Some(Decision::RenamedColumn));
             if problems.is_empty() {
                 continue;
             }
@@ -99,7 +99,7 @@ impl TopicCauses {
             for problem in problems {
                 let stops = is_waiting && stops_partition(sink, sample, reason, &problem);
                 let has_remedy =
-                    decision(&problem).is_some() || plan.is_some_and(|plan| plan.removes(&problem));
+                    problem.decision.is_some() || plan.is_some_and(|plan| plan.removes(&problem));
                 let waiting = usize::from(is_waiting);
                 found.add(Cause {
                     example: problem,
@@ -131,7 +131,7 @@ impl TopicCauses {
 
     fn key_of(&mut self, bad: &BadRecord) -> CauseKey {
         let (reason, table) = (bad.reason, bad.table.clone());
-        let answers = decision(bad).map(|_| bad.message.clone());
+        let answers = bad.decision.map(|_| bad.message.clone());
         // The message of a decision tells the columns apart.
         let column = bad.column.clone().filter(|_| answers.is_none());
         let key = CauseKey { reason, table, column, answers };
@@ -152,7 +152,7 @@ impl TopicCauses {
     /// Returns whether the check fails for a decision about a table whose name ends `subject`.
     pub(super) fn has_decision(&self, wanted: Decision, subject: &str) -> bool {
         self.causes.iter().filter(|cause| cause.fails()).map(|cause| &cause.example).any(|bad| {
-            decision(bad) == Some(wanted) && bad.table.as_ref().is_some_and(|table| subject.ends_with(table))
+            bad.decision == Some(wanted) && bad.table.as_ref().is_some_and(|table| subject.ends_with(table))
         })
     }
 
@@ -161,11 +161,11 @@ impl TopicCauses {
     pub(super) fn findings(mut self, sink: &SinkSection, topic: &str, all_fail: bool) -> Vec<CheckFinding> {
         self.causes.sort_by_key(|cause| (!cause.fails(), !cause.stops));
         let finding = |cause: &Cause| {
-            let text = cause.describe(sink, self.waiting);
-            let verdict = if all_fail || cause.fails() { Err(text) } else { Ok(text) };
+            let why =
+                Explanation { text: cause.describe(sink, self.waiting), decision: cause.example.decision };
             let table = cause.example.table.as_ref();
             let location = table.map_or_else(|| topic.to_owned(), |table| format!("{topic} -> {table}"));
-            CheckFinding::new("mapping", location, verdict)
+            CheckFinding::explained("mapping", location, !(all_fail || cause.fails()), why)
                 .warning_if(true)
                 .of_records(cause.records, cause.position())
         };
@@ -184,7 +184,7 @@ impl Cause {
 
     /// `all_waiting` is the number of the topic's waiting records that were judged.
     fn describe(&self, sink: &SinkSection, all_waiting: usize) -> String {
-        let BadRecord { place, offset, message, .. } = &self.example;
+        let BadRecord { place, offset, .. } = &self.example;
         let count = match self.waiting {
             0 => counted(self.records, "earlier record"),
             waiting if waiting == self.records => counted(waiting, "waiting record"),
@@ -193,7 +193,7 @@ impl Cause {
         let at = if self.records == 1 { "at" } else { "such as" };
 
         // The advice on values follows the results, together with the SQL.
-        let cause = without_advice(message);
+        let cause = self.example.cause();
         let mut text = format!("{count}, {at} {}: {cause}", self.position());
 
         if self.is_next {
@@ -209,10 +209,6 @@ impl Cause {
         }
         text
     }
-}
-
-fn decision(bad: &BadRecord) -> Option<Decision> {
-    Decision::named_in(&bad.message)
 }
 
 /// Returns whether a waiting record would stop its partition if the sink reports it with this reason.

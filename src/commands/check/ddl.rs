@@ -54,7 +54,7 @@ impl<'c> DdlCheck<'c> {
             self.failures.push(format!("{topic} could not be examined: {why}"));
             Vec::new()
         });
-        warnings.iter().map(|warning| CheckFinding::warning("fields", topic, warning.to_string())).collect()
+        warnings.iter().map(|warning| CheckFinding::warning("fields", topic, warning)).collect()
     }
 
     async fn examine(&mut self, topic: &str, sample: &TopicSample) -> Result<Vec<Diagnostic>, String> {

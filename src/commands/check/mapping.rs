@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use oncesink::config::{OnBadRecord, SinkSection};
-use oncesink::internal::Decision;
+use oncesink::internal::Explanation;
 use oncesink::internal::offline::{DdlPlan, UNDECIDED_DELETES};
 use oncesink::internal::sink::RecordJudgement;
 use oncesink::plan::{Account, Diagnostic, FieldPathMatch, Severity, Shown};
@@ -38,7 +38,7 @@ impl MappingCheck<'_> {
     /// Returns a summary, followed by each cause of bad records and each warning. There is none if the connector
     /// cannot preview records.
     pub(super) async fn run(&self) -> Vec<CheckFinding> {
-        self.findings().await.unwrap_or_else(|why| vec![CheckFinding::new("mapping", self.topic, Err(why))])
+        self.findings().await.unwrap_or_else(|why| vec![CheckFinding::problem("mapping", self.topic, why)])
     }
 
     /// Returns the causes that would remain after the printed SQL, for a sink that cannot be opened without it.
@@ -52,7 +52,7 @@ impl MappingCheck<'_> {
         TopicCauses::new(sink, sample, plan, &records, judgements).findings(sink, topic, false)
     }
 
-    async fn findings(&self) -> Result<Vec<CheckFinding>, String> {
+    async fn findings(&self) -> Result<Vec<CheckFinding>, Explanation> {
         let Self { context, sink, topic, sample, plan } = *self;
 
         // The next records show what the sink does first.
@@ -62,7 +62,7 @@ impl MappingCheck<'_> {
             Err(SinkError::Failed(failure))
                 if matches!(failure.class, Class::Transient | Class::SickObject) =>
             {
-                return Err(failure.to_string());
+                return Err(Explanation::from(&failure));
             }
             Err(_) => return Ok(Vec::new()),
         };
@@ -87,7 +87,7 @@ impl MappingCheck<'_> {
 
         // For managed tables, the oldest and newest records have already decided this.
         if let Some(failure) = account.failure().filter(|_| previewed.managed.is_empty()) {
-            return Err(failure.to_string());
+            return Err(failure.into());
         }
 
         let causes = TopicCauses::new(sink, sample, plan, &records, judged.records);
@@ -172,8 +172,7 @@ impl MappingCheck<'_> {
     fn remarks(&self, account: &Account, causes: &TopicCauses) -> Vec<CheckFinding> {
         let Self { sink, topic, sample, .. } = *self;
         let is_reported = |remark: &Diagnostic| {
-            Decision::named_in(&remark.message)
-                .is_some_and(|named| causes.has_decision(named, &remark.subject))
+            remark.decision.is_some_and(|named| causes.has_decision(named, &remark.subject))
         };
 
         let fails = |remark: &Diagnostic| match remark.code {
@@ -188,8 +187,9 @@ impl MappingCheck<'_> {
 
         let remarks = account.about_sample().into_iter().chain(account.shown(Shown::AtTakeover).cloned());
         let finding = |remark: Diagnostic| {
-            let text = format!("{remark}{}", advice_for_rare_field(&remark, &account.places));
-            CheckFinding::new("mapping", topic, if fails(&remark) { Err(text) } else { Ok(text) })
+            let mut why = Explanation::from(&remark);
+            why.text += advice_for_rare_field(&remark, &account.places);
+            CheckFinding::explained("mapping", topic, !fails(&remark), why)
                 .warning_if(remark.severity != Severity::Note)
         };
         remarks.filter(|remark| !is_reported(remark)).map(finding).collect()

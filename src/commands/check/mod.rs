@@ -130,7 +130,7 @@ async fn check_sink(
         Ok(startup) => report_startup(context, sink, startup, report).await,
         Err(failure)
             if report.problems_since(first_check).any(|known| known.is_part_of(&failure.message)) => {}
-        Err(failure) => report.checks.push(CheckFinding::new("start", &sink.name, Err(failure.to_string()))),
+        Err(failure) => report.checks.push(CheckFinding::problem("start", &sink.name, &failure)),
     }
 
     if report.is_ok_since(first_check) {
@@ -151,7 +151,7 @@ fn report_left_out_topics(startup: &StartupResult, report: &mut CheckReport) -> 
     let Ok(startup) = startup else { return Vec::new() };
 
     for (topic, reason) in &startup.left_out {
-        let message = format!("matches a pattern and is not read until this is fixed: {reason}");
+        let message = reason.clone().context("matches a pattern and is not read until this is fixed");
         report.checks.push(CheckFinding::warning("target", format!("topic {topic}"), message));
     }
     startup.left_out.keys().cloned().collect()

@@ -1,7 +1,7 @@
 //! The results of `check`, as text and as JSON.
 
 use oncesink::entries::TargetCheck;
-use oncesink::internal::Decision;
+use oncesink::internal::{Decision, Explanation};
 use serde::Serialize;
 
 use super::connections::ServerUsers;
@@ -49,22 +49,42 @@ impl CheckFinding {
         verdict: Result<String, String>,
     ) -> Self {
         let ok = verdict.is_ok();
-        let message = verdict.unwrap_or_else(|problem| problem);
-        let decision = Decision::named_in(&message).map(Decision::name);
+        Self::explained(subject, location, ok, verdict.unwrap_or_else(|problem| problem).into())
+    }
+
+    /// Like [`Self::new`], for a message that may ask for a decision.
+    pub(super) fn explained(
+        subject: &'static str,
+        location: impl Into<String>,
+        ok: bool,
+        Explanation { text: message, decision }: Explanation,
+    ) -> Self {
         Self {
             subject,
             location: location.into(),
             ok,
             warning: false,
-            decision,
+            decision: decision.map(Decision::name),
             records: None,
             record: None,
             message,
         }
     }
 
-    pub(super) fn warning(subject: &'static str, location: impl Into<String>, message: String) -> Self {
-        Self { warning: true, ..Self::new(subject, location, Ok(message)) }
+    pub(super) fn warning(
+        subject: &'static str,
+        location: impl Into<String>,
+        message: impl Into<Explanation>,
+    ) -> Self {
+        Self { warning: true, ..Self::explained(subject, location, true, message.into()) }
+    }
+
+    pub(super) fn problem(
+        subject: &'static str,
+        location: impl Into<String>,
+        message: impl Into<Explanation>,
+    ) -> Self {
+        Self::explained(subject, location, false, message.into())
     }
 
     /// Returns a finding for each note and each warning about a database.

@@ -8,7 +8,7 @@ use oncesink::entries::TargetCheck;
 use oncesink::internal::store::events::TableAccess;
 use oncesink::internal::store::halts::{HaltKind, IF_RENAMED, UNDO_OR_OWN_GROUP};
 use oncesink::internal::store::{StoredSinkName, StoredState};
-use oncesink::internal::{DeliveryGuarantee, TopicIdSupport};
+use oncesink::internal::{DeliveryGuarantee, Explanation, TopicIdSupport};
 use oncesink::plan::{Diagnostic, Severity};
 use oncesink::store::operator_rules::{CommandError, StatusRow, StoreCheckReport};
 use oncesink::{SinkError, command_hints};
@@ -105,19 +105,19 @@ impl DatabaseCheck<'_> {
 
         let mut targets = None;
         let (mut warnings, mut written) = (BTreeSet::new(), Vec::new());
-        let verdict = match inspected {
+        let database = sink.target.shown();
+        report.checks.push(match inspected {
             Ok(found) => {
                 (warnings, written) = (found.warnings, found.written);
-                Ok(describe_server(self.context, store, targets.insert(found.targets)))
+                let server = describe_server(self.context, store, targets.insert(found.targets));
+                CheckFinding::new("target", &database, Ok(server))
             }
             Err(SinkError::Failed(failure)) => {
-                Err(SinkError::Failed(failure.of_sink(&sink.name)).to_string())
+                CheckFinding::problem("target", &database, &failure.of_sink(&sink.name))
             }
-            Err(error) => Err(error.to_string()),
-        };
+            Err(error) => CheckFinding::problem("target", &database, &error),
+        });
 
-        let database = sink.target.shown();
-        report.checks.push(CheckFinding::new("target", &database, verdict));
         // The problems of the store are reported with the offsets.
         for problem in advice.problems.iter().filter(|problem| !store.problems.contains(problem)) {
             report.checks.push(CheckFinding::new("target", &database, Err(problem.clone())));
@@ -259,7 +259,7 @@ pub(super) fn route(context: &CommandContext, topic: &str, tables: &str) -> Stri
 }
 
 fn table_finding(warning: Diagnostic) -> CheckFinding {
-    CheckFinding::new("table", &warning.subject, Ok(warning.to_string()))
+    CheckFinding::explained("table", &warning.subject, true, Explanation::from(&warning))
         .warning_if(warning.severity != Severity::Note)
 }
 

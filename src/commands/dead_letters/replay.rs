@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use oncesink::TopicPartition;
 use oncesink::command_hints::command;
-use oncesink::internal::Decision;
 use oncesink::internal::command_hints::quoted;
 use oncesink::letters::{AcceptedRisks, NotReplayedReason, ReplayReport};
 use serde::{Serialize, Serializer};
@@ -37,15 +36,16 @@ struct LeftJson<'r> {
 impl Serialize for LeftJson<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_seq(self.report.left.iter().map(|((place, offset), obstacle)| {
-            let message = message(self.sink, place, obstacle);
             let mut left = json!({
                 "topic": &*place.topic,
                 "partition": place.partition,
                 "offset": offset,
                 "obstacle": obstacle.code(),
-                "message": message,
+                "message": message(self.sink, place, obstacle),
             });
-            if let Some(decision) = Decision::named_in(&message) {
+            if let NotReplayedReason::StillBad(bad) = obstacle
+                && let Some(decision) = bad.decision
+            {
                 left["decision"] = decision.name().into();
             }
             left

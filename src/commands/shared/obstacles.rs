@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use oncesink::config::{KafkaSection, SinkSection};
+use oncesink::internal::Explanation;
 use oncesink::internal::kafka::{Monitor, TopicState};
 use oncesink::{Class, SinkError, Topics};
 
@@ -19,16 +20,19 @@ pub(crate) async fn find(
     context: &CommandContext,
     sink: &SinkSection,
     kafka_error: Option<String>,
-) -> Vec<String> {
+) -> Vec<Explanation> {
     let names = Topics::parse(&sink.topics).map(|topics| topics.names().to_vec()).unwrap_or_default();
-    let mut found = match kafka_error {
+    let of_kafka = match kafka_error {
         Some(kafka_error) => vec![kafka_error],
         None if sink.relay().is_some() => ledger(context, sink).await.err().into_iter().collect(),
         None => in_kafka(context, sink, &names).await.unwrap_or_else(|failed| vec![failed.message]),
     };
+
+    let mut found = Vec::from_iter(of_kafka.into_iter().map(Explanation::from));
     found.extend(target(context, sink, &names).await);
     if let Ok(store) = context.store(sink) {
-        found.extend(store.preflight().await.map(|found| found.problems).unwrap_or_default());
+        let problems = store.preflight().await.map(|found| found.problems).unwrap_or_default();
+        found.extend(problems.into_iter().map(Explanation::from));
     }
     found
 }
@@ -77,12 +81,12 @@ pub(crate) async fn target(
     context: &CommandContext,
     sink: &SinkSection,
     topics: &[Arc<str>],
-) -> Option<String> {
+) -> Option<Explanation> {
     let kind = context.registry.connector(sink).ok()?;
     match kind.targets(sink, topics, &operator_name()).await {
         Ok(_) => None,
-        Err(SinkError::Failed(failure)) => Some(failure.of_sink(&sink.name).to_string()),
-        Err(bad) => Some(bad.to_string()),
+        Err(SinkError::Failed(failure)) => Some(Explanation::from(&failure.of_sink(&sink.name))),
+        Err(bad) => Some(Explanation::from(&bad)),
     }
 }
 

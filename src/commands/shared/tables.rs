@@ -3,6 +3,7 @@
 //! This module must not create or alter a target table.
 
 use oncesink::config::SinkSection;
+use oncesink::internal::Explanation;
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::tables::{Managed, TableAlteration, none_dropped};
 use oncesink::{Part, Record, command_hints};
@@ -147,7 +148,7 @@ pub(crate) async fn check_pending_statements(
     sink: &SinkSection,
     topic: &str,
     first: &TopicPreview,
-) -> Result<(Vec<String>, Vec<String>), String> {
+) -> Result<(Vec<String>, Vec<String>), Explanation> {
     if first.managed.is_empty() {
         return Ok((Vec::new(), Vec::new()));
     }
@@ -171,14 +172,14 @@ pub(crate) async fn check_pending_statements(
         if let Some(why) =
             tables.forbids(alteration).await.unwrap_or_else(|failure| Some(failure.to_string()))
         {
-            return Err(alteration.refused(why).message);
+            return Err(alteration.refused(why).message.into());
         }
         remarks.push(format!("will run {}", alteration.line().trim_end_matches(';')));
     }
     previewed
         .account
         .failure()
-        .map(ToString::to_string)
+        .map(Explanation::from)
         .map_or(Ok((remarks, previewed.alteration_warnings)), Err)
 }
 

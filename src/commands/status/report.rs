@@ -9,6 +9,7 @@ use std::sync::Arc;
 use oncesink::TopicPartition;
 use oncesink::config::SinkSection;
 use oncesink::internal::Decision;
+use oncesink::internal::Explanation;
 use oncesink::internal::store::StoredState;
 use oncesink::internal::unknown_fields::RecentField;
 use serde::Serialize;
@@ -111,22 +112,28 @@ pub(super) struct SinkProblem {
 }
 
 impl SinkProblem {
+    /// Describes a problem whose reason another process has reported.
     pub(super) fn new(sink: &str, group: &str, state_reason: String) -> Self {
+        let decision = Decision::of_stored_reason(&state_reason);
+        Self::explained(sink, group, Explanation { text: state_reason, decision })
+    }
+
+    fn explained(sink: &str, group: &str, Explanation { text: state_reason, decision }: Explanation) -> Self {
         Self {
             sink: sink.to_owned(),
             group: group.to_owned(),
             topic: None,
             partition: None,
             state: StoredState::Blocked.as_str(),
-            decision: Decision::named_in(&state_reason).map(Decision::name),
+            decision: decision.map(Decision::name),
             state_reason,
             effective_state: PartitionState::Blocked,
             flowing: false,
         }
     }
 
-    fn of(sink: &SinkSection, state_reason: String) -> Self {
-        Self::new(&sink.name, &sink.group, state_reason)
+    fn of(sink: &SinkSection, reason: Explanation) -> Self {
+        Self::explained(&sink.name, &sink.group, reason)
     }
 
     fn without_row(sink: &SinkStatus, partition: &PartitionStatus) -> Self {
@@ -212,7 +219,7 @@ impl StatusReport {
         for (sink, failed) in unread {
             // A store is refused only if it does not support the command.
             if failed.exit != Exit::Refused {
-                report.obstacles.push(SinkProblem::of(sink, failed.message.clone()));
+                report.obstacles.push(SinkProblem::of(sink, failed.message.clone().into()));
             }
             report.unread.push(sink.name.clone());
             first_failure.get_or_insert(failed);
@@ -281,8 +288,8 @@ impl StatusReport {
                 !is_affected || !problem.partitions.is_empty()
             });
             for line in lines {
-                line.decision = Decision::named_in(&fault).map(|decision| decision.name().to_owned());
-                line.effective_reason = Some(fault.clone());
+                line.decision = fault.decision.map(|decision| decision.name().to_owned());
+                line.effective_reason = Some(fault.text.clone());
             }
         }
     }

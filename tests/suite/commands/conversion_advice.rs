@@ -41,16 +41,6 @@ async fn the_option_that_an_error_names_converts_the_value() {
     }
 }
 
-/// `check` cuts a message at this label, so it would hide the rest of any other message that had it.
-#[tokio::test]
-async fn only_the_advice_on_values_has_its_label() {
-    let search = format!(
-        "cd '{}' && grep -rl --include='*.rs' Remedy: framework connectors src",
-        env!("CARGO_MANIFEST_DIR")
-    );
-    assert_eq!(Folder::new().assert_output(&search, 0, "").await, "framework/mapping/src/ddl/advice.rs\n");
-}
-
 #[tokio::test]
 async fn spaces_in_csv_are_ignored_unless_they_are_text_or_part_of_a_pattern() {
     let columns = "n numeric, day date, ok boolean, absent int, epoch timestamp, padded date, words text";

@@ -17,9 +17,7 @@ use oncesink::position::StartPolicy;
 use oncesink::postgres::Postgres;
 use oncesink::sqlite::{Sqlite, SqliteConfig};
 use oncesink::store::{Claim, Fence, Identity, Starts, Step, Store, TopicIdentity, Wanted};
-use oncesink::{
-    BadRecord, Batch, Class, Failure, Part, Reason, Sink, SliceBuilder, TopicPartition, async_trait,
-};
+use oncesink::{BadRecord, Batch, Class, Failure, Part, Sink, SliceBuilder, TopicPartition, async_trait};
 use oncesink_engine::internal::attempt::{
     ErasedConnector, PhaseDurations, SinkConnection, TransactionOutcome, WriteAttempt,
 };
@@ -202,18 +200,7 @@ fn set_aside(parts: &mut [Part], mut records: Vec<BadRecord>) -> Result<(), Stri
 /// Attributes a rejection to the only record of a part.
 fn attribute_rejection(part: &Part, failure: Failure) -> Result<BadRecord, String> {
     let record = part.records().next().ok_or_else(|| format!("an empty batch was rejected: {failure}"))?;
-    let (reason, table, column) =
-        failure.data.map_or((Reason::ServerData, None, None), |data| (data.reason, data.table, data.column));
-    let (place, offset) = (part.topic_partition().clone(), record.offset());
-    Ok(BadRecord {
-        place,
-        offset,
-        reason,
-        message: failure.message,
-        sql_state: failure.sql_state,
-        table,
-        column,
-    })
+    Ok(failure.into_bad_record(part.topic_partition().clone(), record.offset()))
 }
 
 /// Hides the types of the store and the sink.

@@ -17,10 +17,8 @@ pub(super) fn encode(raw: &str, form: &ColumnReadOptions, out: &mut Vec<u8>) -> 
             number::decimal(raw, DecimalBounds { precision: 65, scale: 30 }, false, out)?;
         }
         Some(b'{' | b'[') => {
-            return Err(ConversionError {
-                what: format!("{} (without as = \"json-text\")", value::shape(raw)).into(),
-                ..value::wrong_type(raw)
-            });
+            let what = format!("{} (without as = \"json-text\")", value::shape(raw));
+            return Err(ConversionError::new(value::wrong_type(raw).reason, what));
         }
         _ => {
             out.push(TEXT);

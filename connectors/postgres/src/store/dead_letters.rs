@@ -122,9 +122,7 @@ mod tests {
         }
         let mut part = Part::whole(Arc::new(builder.build()));
         for offset in 0..lengths.len() as i64 {
-            let (place, message) = (place.clone(), String::new());
-            let (reason, sql_state, table, column) = (Reason::Check, None, None, None);
-            assert!(part.set_aside(BadRecord { place, offset, reason, message, sql_state, table, column }));
+            assert!(part.set_aside(BadRecord::new(place.clone(), offset, Reason::Check, "")));
         }
         Batch::new(vec![part])
     }

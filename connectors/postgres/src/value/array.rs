@@ -127,7 +127,7 @@ impl ArrayEncoder<'_> {
             if fault.reason == Reason::WrongType && raw.starts_with('[') {
                 not_rectangular()
             } else {
-                ConversionError::new(fault.reason, format!("an array with {}", fault.what))
+                fault.with_prefix("an array with ")
             }
         })?;
 

@@ -21,14 +21,9 @@ pub(crate) async fn split_until_written(
                     pending.extend([right, left]);
                     continue;
                 }
-                let data = failure.data.unwrap();
-                let bad = part.records().next().unwrap().bad_record(data.reason, failure.message);
-                vec![BadRecord {
-                    sql_state: failure.sql_state,
-                    table: data.table,
-                    column: data.column,
-                    ..bad
-                }]
+                assert!(failure.data.is_some(), "{failure}");
+                let offset = part.records().next().unwrap().offset();
+                vec![failure.into_bad_record(part.topic_partition().clone(), offset)]
             }
         };
         assert!(found.iter().all(|bad| part.set_aside(bad.clone())), "{found:?}");

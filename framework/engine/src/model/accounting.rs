@@ -280,15 +280,8 @@ mod tests {
     /// records.
     fn with_bad_records() -> Batch {
         let mut parts = batch(&[("a", 0, 5), ("b", 0, 2)]).parts().to_vec();
-        let bad = |part: &Part, offset, reason| BadRecord {
-            place: part.topic_partition().clone(),
-            offset,
-            reason,
-            message: String::new(),
-            sql_state: None,
-            table: None,
-            column: None,
-        };
+        let bad =
+            |part: &Part, offset, reason| BadRecord::new(part.topic_partition().clone(), offset, reason, "");
         for (part, offset, reason) in
             [(0, 1, Reason::Check), (0, 3, Reason::InvalidJson), (1, 0, Reason::Check), (1, 1, Reason::Check)]
         {

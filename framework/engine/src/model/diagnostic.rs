@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::model::decision::Decision;
+use crate::model::decision::{Decision, Explanation};
 use crate::util::manual::ManualSection;
 
 /// A warning or a note about a table mapping or a table. It must not contain the values of records.
@@ -40,8 +40,9 @@ pub struct Diagnostic {
     pub severity: Severity,
     /// When it is shown.
     pub shown: Shown,
-    /// The decision without which the sink does not start, even on a topic that it has read before.
-    pub(crate) decision: Option<Decision>,
+    /// The decision that the message asks for.
+    #[doc(hidden)]
+    pub decision: Option<Decision>,
 }
 
 /// How serious a [`Diagnostic`] is.
@@ -91,8 +92,18 @@ impl Diagnostic {
     /// Creates a finding that fails `check` and refuses a start. The message gives the cause and the answers.
     #[doc(hidden)]
     pub fn undecided(code: &'static str, decision: Decision, message: impl fmt::Display) -> Self {
-        let warning = Self::warning(code, decision.label(message));
-        Self { severity: Severity::FailsCheck, decision: Some(decision), ..warning }
+        Self::explained(code, decision.explain(message)).with_severity(Severity::FailsCheck)
+    }
+
+    /// Creates a warning whose message may ask for a decision.
+    #[doc(hidden)]
+    pub fn explained(code: &'static str, explanation: Explanation) -> Self {
+        Self { decision: explanation.decision, ..Self::warning(code, explanation.text) }
+    }
+
+    /// Returns whether the sink does not start without a decision, even on a topic that it has read before.
+    pub(crate) fn awaits_decision(&self) -> bool {
+        self.decision.is_some() && self.severity == Severity::FailsCheck
     }
 
     /// Sets the subject.

@@ -6,6 +6,7 @@ use std::error::Error;
 use std::fmt;
 
 use crate::model::commit_refusal::CommitRefusal;
+use crate::model::decision::Decision;
 pub use crate::model::reason::Reason;
 use crate::model::record::TopicPartition;
 use crate::model::suspicion::Suspicion;
@@ -80,6 +81,7 @@ pub struct Failure {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Marks {
     pub(crate) cause: Option<FailureCause>,
+    pub(crate) decision: Option<Decision>,
     pub(crate) suspicion: Option<Suspicion>,
     pub(crate) refusal: Option<CommitRefusal>,
     /// Whether only a change of the code that sent the statement can fix the error, as with a forgotten
@@ -166,6 +168,31 @@ impl Failure {
     #[doc(hidden)]
     pub fn has_cause(&self, cause: FailureCause) -> bool {
         self.marks.cause == Some(cause)
+    }
+
+    /// Sets the decision that the message asks for.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_decision(mut self, decision: Option<Decision>) -> Self {
+        self.marks.decision = decision;
+        self
+    }
+
+    /// Returns the decision that the message asks for.
+    #[doc(hidden)]
+    pub fn decision(&self) -> Option<Decision> {
+        self.marks.decision
+    }
+
+    /// Returns the bad record for this rejection of data, once it is known which record has caused it.
+    #[doc(hidden)]
+    pub fn into_bad_record(self, place: TopicPartition, offset: i64) -> BadRecord {
+        let mut bad = BadRecord::new(place, offset, Reason::ServerData, self.message);
+        (bad.sql_state, bad.decision) = (self.sql_state, self.marks.decision);
+        if let Some(data) = self.data {
+            (bad.reason, bad.table, bad.column) = (data.reason, data.table, data.column);
+        }
+        bad
     }
 
     /// Notes that the statement itself is wrong. That matters only if a custom sink or a handler has sent it.
@@ -256,8 +283,10 @@ pub enum CommitFailure {
     InDoubt(Failure),
 }
 
-/// A record that cannot be written, and the reason why.
+/// A record that cannot be written, and the reason why. [`Record::bad_record`](crate::Record::bad_record)
+/// creates one.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
 pub struct BadRecord {
     /// The record's topic and partition.
     pub place: TopicPartition,
@@ -273,6 +302,11 @@ pub struct BadRecord {
     pub table: Option<String>,
     /// The affected column, if known.
     pub column: Option<String>,
+    /// The first decision that the message asks for.
+    #[doc(hidden)]
+    pub decision: Option<Decision>,
+    /// The position in the message at which the advice on values begins.
+    pub(crate) advice_start: Option<usize>,
 }
 
 impl BadRecord {
@@ -288,6 +322,22 @@ impl BadRecord {
     /// The code of a record that matches no section of the configuration.
     pub const UNKNOWN_RECORD: &'static str = Reason::UnknownRecord.code();
 
+    /// Describes the record at this offset as bad, if only its position is at hand. `message` must not quote
+    /// the value.
+    pub fn new(place: TopicPartition, offset: i64, reason: Reason, message: impl Into<String>) -> Self {
+        Self {
+            place,
+            offset,
+            reason,
+            message: message.into(),
+            sql_state: None,
+            table: None,
+            column: None,
+            decision: None,
+            advice_start: None,
+        }
+    }
+
     /// Iterates over every code that [`BadRecord::code`] can return, except those that handlers define.
     pub fn codes() -> impl Iterator<Item = &'static str> {
         Reason::ALL.into_iter().map(Reason::code)
@@ -296,6 +346,24 @@ impl BadRecord {
     /// Returns the code that appears in metrics, logs and dead letters.
     pub fn code(&self) -> &'static str {
         self.reason.code()
+    }
+
+    /// Appends advice on the values of the record to the message.
+    #[doc(hidden)]
+    pub fn append_advice(&mut self, advice: &str) {
+        self.advice_start.get_or_insert(self.message.len());
+        self.message += advice;
+    }
+
+    /// Returns the message without the advice on values, for a report that prints that separately.
+    #[doc(hidden)]
+    pub fn cause(&self) -> &str {
+        self.advice_start.and_then(|start| self.message.get(..start)).unwrap_or(&self.message)
+    }
+
+    pub(crate) fn prepend(&mut self, text: &str) {
+        self.message.insert_str(0, text);
+        self.advice_start = self.advice_start.map(|start| start + text.len());
     }
 }
 
@@ -372,15 +440,7 @@ mod tests {
 
     #[test]
     fn the_code_of_a_bad_record_does_not_depend_on_its_message() {
-        let bad = |reason, message: &str| BadRecord {
-            place: TopicPartition::new("t", 0),
-            offset: 0,
-            reason,
-            message: message.to_owned(),
-            sql_state: None,
-            table: None,
-            column: None,
-        };
+        let bad = |reason, message: &str| BadRecord::new(TopicPartition::new("t", 0), 0, reason, message);
 
         assert_eq!(bad(Reason::NoKey, "no_id is missing").code(), "no_key");
         assert_eq!(bad(Reason::NoId, "the header is missing").code(), "no_id");

@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::model::decision::Decision;
+use crate::model::decision::{Decision, Explanation};
 use crate::model::error::{Class, Failure};
 use crate::model::sink::SinkFacts;
 use crate::util::names;
@@ -31,7 +31,7 @@ pub struct TopicHazards {
 impl TopicHazards {
     /// Returns why a running sink must not write a topic that has these hazards, whatever its other topics
     /// are.
-    pub fn refusal(&self) -> Option<String> {
+    pub fn refusal(&self) -> Option<Explanation> {
         if self.hazards.is_empty() {
             return None;
         }
@@ -56,7 +56,7 @@ pub struct CopiedTable {
 pub struct Hazard {
     pub condition: HazardCondition,
     /// Names the table and the effect. Without `object`, it also has the fix.
-    pub problem: String,
+    pub problem: Explanation,
     pub object: Option<HazardousObject>,
 }
 
@@ -158,8 +158,9 @@ impl SinkHazards {
     }
 
     /// Returns the message for some conflicts. It ends with the statements that drop their objects.
-    pub(crate) fn describe<'c>(&self, conflicts: impl IntoIterator<Item = &'c Conflict<'c>>) -> String {
-        let by_problem = conflicts.into_iter().map(|conflict| (&*conflict.hazard.problem, conflict.hazard));
+    pub(crate) fn describe<'c>(&self, conflicts: impl IntoIterator<Item = &'c Conflict<'c>>) -> Explanation {
+        let by_problem =
+            conflicts.into_iter().map(|conflict| (&*conflict.hazard.problem.text, conflict.hazard));
         let by_problem = BTreeMap::from_iter(by_problem);
 
         let mut message = Vec::from_iter(by_problem.keys().copied().take(names::SHOWN)).join("; ");
@@ -169,7 +170,8 @@ impl SinkHazards {
 
         let objects = Vec::from_iter(by_problem.values().filter_map(|hazard| hazard.object.as_ref()));
         if objects.is_empty() {
-            return message;
+            let decision = by_problem.values().take(names::SHOWN).find_map(|hazard| hazard.problem.decision);
+            return Explanation { text: message, decision };
         }
         if objects.iter().any(|object| object.is_off_in_replica_mode) {
             message += &self.offer_replica_mode();
@@ -191,7 +193,7 @@ impl SinkHazards {
         if !statements.is_empty() {
             message += &format!(". Run: {}", Vec::from_iter(statements).join(" "));
         }
-        Decision::ObjectInCopy.label(message)
+        Decision::ObjectInCopy.explain(message)
     }
 
     /// Replica mode applies to all tables of the sink, so their triggers are all named.
@@ -214,7 +216,7 @@ impl SinkHazards {
 /// Returns `SickObject` if there are any.
 pub(crate) fn refuse_own_hazards(sink: &dyn SinkFacts, topics: &BTreeSet<String>) -> Result<(), Failure> {
     let refusal = topics.iter().find_map(|topic| sink.hazards(topic).refusal());
-    refusal.map_or(Ok(()), |why| Err(Failure::new(Class::SickObject, why)))
+    refusal.map_or(Ok(()), |why| Err(why.into_failure(Class::SickObject)))
 }
 
 #[cfg(test)]
@@ -244,7 +246,7 @@ mod tests {
             (HazardCondition::Always, true, Running, New, Some("child")),
         ] {
             let case = format!("{condition:?} {child:?} {parent:?}");
-            let hazards = vec![Hazard { condition, problem: String::new(), object: None }];
+            let hazards = vec![Hazard { condition, problem: String::new().into(), object: None }];
             let copies = vec![CopiedTable { name: "shop.parent".to_owned(), gets_deletes }];
             let sink = SinkHazards(BTreeMap::from([
                 ("child".into(), TopicHazards { hazards, ..TopicHazards::default() }),

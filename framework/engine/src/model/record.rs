@@ -140,15 +140,7 @@ impl<'a> Record<'a> {
     /// Describes this record as bad. Use this to collect all bad records of a batch and return them together
     /// as [`SinkError::Bad`].
     pub fn bad_record(&self, reason: Reason, message: impl Into<String>) -> BadRecord {
-        BadRecord {
-            place: self.place.clone(),
-            offset: self.offset,
-            reason,
-            message: reason.introduce(message.into()),
-            sql_state: None,
-            table: None,
-            column: None,
-        }
+        BadRecord::new(self.place.clone(), self.offset, reason, reason.introduce(message.into()))
     }
 }
 

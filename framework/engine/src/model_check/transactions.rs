@@ -27,15 +27,7 @@ pub(super) fn bad(scenario: &Scenario, parts: &[Part]) -> Option<BadRecord> {
     let (partition, offset) = records(parts)
         .into_iter()
         .find(|(partition, offset)| symbol_at(scenario, *partition, *offset) == b'b')?;
-    Some(BadRecord {
-        place: place(partition),
-        offset,
-        reason: Reason::Rejected,
-        message: String::new(),
-        sql_state: None,
-        table: None,
-        column: None,
-    })
+    Some(BadRecord::new(place(partition), offset, Reason::Rejected, ""))
 }
 
 impl ModelWorld {

@@ -93,14 +93,12 @@ impl<'m, T: Table> MergedKeys<'m, T> {
             let (table, name) = (mapping.table.display(), &mapping.table.columns()[column].name);
             let why = mapping.describe_narrowing(column, Narrowing::Nanoseconds);
 
-            bad.extend(records.into_iter().map(|(place, offset)| BadRecord {
-                place,
-                offset,
-                reason: Decision::NarrowedKey.reason(),
-                message: Decision::NarrowedKey.label(format_args!("column {table}.{name}: {why}")),
-                sql_state: None,
-                table: Some(table.clone()),
-                column: Some(name.clone()),
+            bad.extend(records.into_iter().map(|(place, offset)| {
+                let message = format!("column {table}.{name}: {why}");
+                let mut merged = BadRecord::new(place, offset, Decision::NarrowedKey.reason(), message);
+                (merged.table, merged.column) = (Some(table.clone()), Some(name.clone()));
+                Decision::NarrowedKey.blame(&mut merged);
+                merged
             }));
         }
 

@@ -6,6 +6,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use oncesink_engine::Failure;
+use oncesink_engine::internal::Explanation;
 
 use super::encode::TopicMappings;
 use crate::config::template::TableName;
@@ -40,7 +41,7 @@ impl<T: Table> TopicMappings<T> {
         mappings.leaves_missing_rows_to_database = true;
         for topic in topics {
             let routes = config.sections(topic).into_iter().map(|(name, section)| {
-                route(section, topic, tables).map_err(|why| Failure::configuration(format!("{name}: {why}")))
+                route(section, topic, tables).map_err(|why| why.context(name).into_configuration_error())
             });
             mappings.add_sections(topic, routes.collect::<Result<_, _>>()?);
         }
@@ -52,7 +53,7 @@ fn route<T: Table>(
     section: TableMappingSection,
     topic: &str,
     tables: &HashMap<TableName, Arc<T>>,
-) -> Result<TableRoute<T>, String> {
+) -> Result<TableRoute<T>, Explanation> {
     if section.write_mode == WriteMode::Skip {
         return Ok(TableRoute::Skip(section.when));
     }
@@ -71,7 +72,7 @@ fn route<T: Table>(
     check_classes(&**table)?;
 
     // Text versions have an order of their own, which only the bundled connectors implement.
-    let mut mapping = Mapping::of(section, Arc::clone(table))?;
+    let mut mapping = Mapping::compile(section, Arc::clone(table))?;
     let has_text_version =
         mapping.merge.version.is_some_and(|column| table.class(column) == Some(Class::Text));
     refuse_options(&[("newer with a text column", has_text_version)])?;

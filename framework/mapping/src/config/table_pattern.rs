@@ -4,6 +4,7 @@
 
 use std::borrow::Cow;
 
+use oncesink_engine::internal::Explanation;
 use oncesink_engine::internal::path::Path;
 
 use super::field_path::FieldPath;
@@ -33,7 +34,7 @@ pub(crate) enum TableObstacle {
     /// It is a member, and no longer exists.
     Dropped,
     /// It exists, but cannot be written until this problem is solved.
-    Unsuitable(String),
+    Unsuitable(Explanation),
     /// No record may name it. The text says what it is, as in `is a partition`.
     Forbidden(&'static str),
 }

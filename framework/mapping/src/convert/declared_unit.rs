@@ -109,7 +109,7 @@ pub(super) fn is_recent_only_in(json: &str, unit: EpochUnit, larger: EpochUnit) 
 
 /// Returns the error for a count that is likely to have a larger unit, but may be meant as it is.
 pub(super) fn undecided_unit(what: &str) -> ConversionError {
-    ConversionError::new(Decision::EarlyTime.reason(), Decision::EarlyTime.label(what))
+    ConversionError::undecided(Decision::EarlyTime, what)
 }
 
 /// Converts a count of any unit to microseconds. Returns `None` if they do not fit in 64 bits.

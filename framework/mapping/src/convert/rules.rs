@@ -158,10 +158,7 @@ impl ColumnConverter {
             Some(..0) if self.is_signed_column && self.conversion.is_none() => {
                 let what = "a bigint unsigned of 2^63 or more (use the type decimal(20), or set as = \"number\" for \
                      the column to store it as a negative number)";
-                Err(ConversionError::new(
-                    Decision::UnsignedNumber.reason(),
-                    Decision::UnsignedNumber.label(what),
-                ))
+                Err(ConversionError::undecided(Decision::UnsignedNumber, what))
             }
             Some(signed @ ..0) if self.conversion != Some(ValueConversion::Number) => {
                 Ok(Value::Uint(signed.cast_unsigned()))

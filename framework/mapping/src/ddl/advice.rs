@@ -28,8 +28,7 @@ use crate::value::{self, ColumnReadOptions, TIMESTAMP_UNITS, Value};
 /// The number of columns for which one message has advice. `check` prints the advice for all of them.
 const ADVISED_COLUMNS_MAX: usize = 3;
 
-/// The label before the advice that this module appends to a message. [`without_advice`] cuts there, so a
-/// test ensures that no other message has it.
+/// The label before the advice that this module appends to a message.
 const ADVICE_LABEL: &str = ". Remedy:";
 
 const NULL_MARKER: &str = "read a marker for a missing value as NULL, name it in the mapping, as in null = \"NA\", which also \
@@ -40,11 +39,6 @@ const DEAD_LETTERS: &str = "set such records aside as dead letters, use on_bad_r
 
 /// Takes the place of [`DEAD_LETTERS`] if no row would be written.
 const NOTHING_FITS: &str = "write any of the examined records, correct the mapping or the table";
-
-/// Removes the advice on values from the message of a bad record, for a report that prints it separately.
-pub fn without_advice(message: &str) -> &str {
-    message.split_once(ADVICE_LABEL).map_or(message, |(cause, _)| cause)
-}
 
 /// What can be done about the values that do not fit one column.
 #[derive(Clone, Default)]
@@ -148,7 +142,9 @@ impl<T: Table> RowStep<'_, '_, T> {
         let advice = reported.filter_map(|index| self.advice(row, index));
         let advice = advice.filter(|advice| !advice.is_only_dead_letters()).take(ADVISED_COLUMNS_MAX);
         let advice: String = advice.map(ColumnAdvice::sentence).collect();
-        bad.message += &advice;
+        if !advice.is_empty() {
+            bad.append_advice(&advice);
+        }
         bad
     }
 

@@ -25,6 +25,7 @@ mod widen;
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use oncesink_engine::internal::Explanation;
 use oncesink_engine::internal::unknown_fields::{FieldOutcome, NewField};
 use oncesink_engine::tables::{Foreseen, Managed, TableAlteration};
 use oncesink_engine::{Class, Diagnostic, Failure, Record};
@@ -159,8 +160,9 @@ impl<T: Table> TopicMappings<T> {
             return Err(alteration.refused(why));
         }
 
-        let mut next =
-            self.with_table(&Arc::new(result), table_factory).map_err(|why| alteration.refused(why))?;
+        let mut next = self
+            .with_table(&Arc::new(result), table_factory)
+            .map_err(|why| alteration.refused(why.text).with_decision(why.decision))?;
         next.alteration_warnings.clone_from(&self.alteration_warnings);
         next.alteration_warnings.extend(warning.map(|warning| (alteration.sql.clone(), warning)));
 
@@ -178,7 +180,7 @@ impl<T: Table> TopicMappings<T> {
     }
 
     /// Returns a copy of the mappings in which `new` replaces the table with the same name.
-    fn with_table(&self, new: &Arc<T>, table_factory: TableFactory<T>) -> Result<Self, String> {
+    fn with_table(&self, new: &Arc<T>, table_factory: TableFactory<T>) -> Result<Self, Explanation> {
         let name = new.display();
         let recompile = |route: &TableRoute<T>| {
             let Some(old) = route.mapping() else { return Ok(route.clone()) };
@@ -192,7 +194,7 @@ impl<T: Table> TopicMappings<T> {
                 }
                 // A pattern can have a thousand tables.
                 _ if old.section.table_pattern.is_some() => Ok(route.clone()),
-                Some(name) => table_factory.map_absent_table(section(), name.clone()),
+                Some(name) => Ok(table_factory.map_absent_table(section(), name.clone())?),
                 None => table_factory
                     .recompile(old, section(), Arc::clone(old.real_table()))
                     .map(TableRoute::from),

@@ -86,9 +86,8 @@ impl<'b> JsonWriter<'b> {
     /// Rewrites the value that begins at `start` in the form that it has in a JSON column. This is needed for
     /// the values below a [`Schema::document`], because that schema does not describe them.
     pub(crate) fn rewrite_as_document(&mut self, start: usize, schema: &Schema) -> Result<(), RecordError> {
-        let text = convert_for_document(self.since(start)?, Some(schema), self.arena).map_err(|fault| {
-            RecordError::new(fault.reason, format!("{} cannot be stored in a JSON document", fault.what))
-        })?;
+        let text = convert_for_document(self.since(start)?, Some(schema), self.arena)
+            .map_err(|fault| RecordError::from(fault).with_suffix(" cannot be stored in a JSON document"))?;
         self.text.truncate(start);
         self.raw(&text);
         Ok(())

@@ -38,7 +38,8 @@ impl<T: Table> Mapping<T> {
             message += ", which is filled from the record key. If that is not the row's key, set ";
             message += &self.options_for_key_in_value(&[index]);
         }
-        Box::new(self.bad_record(record, fault.reason, message, Some(index)))
+        let error = RecordError { reason: fault.reason, message, decision: fault.decision };
+        Box::new(self.reject(record, error, Some(index)))
     }
 
     /// Returns the bad record for a rule of a column. `why` completes a sentence whose subject is the column.

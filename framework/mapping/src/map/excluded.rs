@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-use oncesink_engine::internal::Decision;
+use oncesink_engine::internal::{Decision, Explanation};
 
 use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::projection::{UnmappedFieldPart, UnmappedFields};
@@ -33,17 +33,17 @@ pub(crate) struct TwofoldEntry {
 impl<T: Table> Mapping<T> {
     /// Sets `cuts`. Fails if a column would store an excluded field, or if an entry has two possible
     /// meanings.
-    pub(super) fn choose_cut_columns(&mut self) -> Result<(), String> {
+    pub(super) fn choose_cut_columns(&mut self) -> Result<(), Explanation> {
         for (index, column) in self.table.columns().iter().enumerate() {
             let entry = self.section.columns.get(&column.name);
-            let mistake = |why: String| {
+            let mistake = |why: &str| {
                 let message = format!("columns.{}: {why}", toml_key(&column.name));
                 entry.map_or(message.clone(), |entry| entry.mistake(&message))
             };
 
             let kept = entry.map_or(&[][..], |entry| &entry.value.keep);
             if let Some(name) = kept.iter().find(|name| !self.section.excluded.entries.contains(name)) {
-                return Err(mistake(format!("keep lists {name:?}, which is not an entry of exclude")));
+                return Err(mistake(&format!("keep lists {name:?}, which is not an entry of exclude")).into());
             }
 
             let is_parameter = self.is_statement() || entry.is_some_and(|entry| entry.value.field.is_some());
@@ -57,7 +57,7 @@ impl<T: Table> Mapping<T> {
 
             let is_whole = places.iter().any(|(_, path)| path.is_empty());
             if let Some(why) = self.refusal_to_cut(index, is_whole, kept, &excluded) {
-                return Err(mistake(why));
+                return Err(why.embedded(mistake));
             }
 
             // A column with a path to a field beside the rows reads that field, so `value.*` must not empty it.
@@ -75,9 +75,9 @@ impl<T: Table> Mapping<T> {
         is_whole: bool,
         kept: &[String],
         excluded: &Exclusions,
-    ) -> Option<String> {
+    ) -> Option<Explanation> {
         if self.takes_bytes(column) || self.section.text == Some(TextFormat::Whole) {
-            return Some(Decision::UncutValue.label(format_args!(
+            return Some(Decision::UncutValue.explain(format_args!(
                 "the excluded fields cannot be cut out of bytes or plain text. Store the value as JSON, or set {} \
                  beside from, which stores those fields there",
                 extended_list("keep", kept, &excluded.entries)
@@ -94,7 +94,7 @@ impl<T: Table> Mapping<T> {
             true => FieldPath::Row(vec![entry.clone()]).to_string(),
             false => entry.clone(),
         };
-        Some(Decision::ExcludedColumn.label(format_args!(
+        Some(Decision::ExcludedColumn.explain(format_args!(
             "{first:?} in exclude also names a column, so it is not clear whether this column should store that \
              field. If it should, set {} beside from. Otherwise, set {}",
             extended_list("keep", kept, &unclear),
@@ -263,11 +263,11 @@ impl<'c> Cutter<'c> {
     /// Returns JSON without the excluded fields, or `None` if it has none.
     fn json(&mut self, raw: &str, depth: usize) -> Result<Option<String>, ConversionError> {
         if depth > DEPTH_MAX {
-            let what = Decision::DeepValue.label(format_args!(
+            let what = format!(
                 "a value with more than {DEPTH_MAX} levels of nesting above an entry of exclude (to store every \
                  value with those fields, list the entry in the column's keep)"
-            ));
-            return Err(ConversionError::new(Decision::DeepValue.reason(), what));
+            );
+            return Err(ConversionError::undecided(Decision::DeepValue, what));
         }
 
         match raw.as_bytes().first() {

@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
+use oncesink_engine::internal::Explanation;
 use oncesink_engine::internal::names;
 
 use super::envelopes::DoubtfulEnvelopes;
@@ -167,9 +168,15 @@ impl<T: Table> Mapping<T> {
     ///
     /// # Errors
     /// Returns a message that says which option does not fit the table, and how to fix it.
-    pub fn of(mut section: TableMappingSection, table: Arc<T>) -> Result<Self, String> {
+    pub fn of(section: TableMappingSection, table: Arc<T>) -> Result<Self, String> {
+        Self::compile(section, table).map_err(|why| why.text)
+    }
+
+    /// Like [`Self::of`], but the error has the decision that the mapping needs.
+    pub(crate) fn compile(mut section: TableMappingSection, table: Arc<T>) -> Result<Self, Explanation> {
         if let Some((name, keys)) = section.columns.iter().find(|(_, keys)| keys.value.sql.is_some()) {
-            return Err(keys.mistake(&format!("columns.{name}: {}", crate::config::UNSUPPORTED_EXPRESSION)));
+            let message = format!("columns.{name}: {}", crate::config::UNSUPPORTED_EXPRESSION);
+            return Err(keys.mistake(&message).into());
         }
         check_supported(&section, &*table)?;
 
@@ -199,6 +206,7 @@ impl<T: Table> Mapping<T> {
         mapping.choose_cut_columns()?;
         mapping.choose_twofold_entries();
         mapping.apply_value_options()?;
+        mapping.check_ignored_zone()?;
         mapping.check_decoded_keys()?;
         mapping.choose_guessed_columns();
         mapping.choose_checked_numbers();

@@ -4,6 +4,7 @@
 
 use std::borrow::Cow;
 
+use oncesink_engine::internal::Explanation;
 use oncesink_engine::internal::manual::CHANGING_A_PIPELINE;
 use oncesink_engine::internal::names;
 use oncesink_engine::{Diagnostic, command_hints};
@@ -21,8 +22,8 @@ use crate::value::Value;
 
 impl<T: Table> Mapping<T> {
     /// Creates a warning whose subject is the table, for its definition.
-    pub(crate) fn table_warning(&self, code: &'static str, message: String) -> Diagnostic {
-        Diagnostic::warning(code, message).about(self.table.display())
+    pub(crate) fn table_warning(&self, code: &'static str, message: impl Into<Explanation>) -> Diagnostic {
+        Diagnostic::explained(code, message.into()).about(self.table.display())
     }
 
     /// Returns a text such as `column public.orders.id`.

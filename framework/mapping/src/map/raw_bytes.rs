@@ -5,7 +5,7 @@
 //! confirmed that it has none. Released versions have stored them undecoded, so one key could otherwise get
 //! two rows.
 
-use oncesink_engine::internal::Decision;
+use oncesink_engine::internal::{Decision, Explanation};
 use uuid::fmt::Hyphenated;
 
 use super::mapping::Mapping;
@@ -74,20 +74,20 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Refuses to decode the values of a key column that may have undecoded ones.
-    pub(super) fn check_decoded_keys(&self) -> Result<(), String> {
+    pub(super) fn check_decoded_keys(&self) -> Result<(), Explanation> {
         let Some(column) = (0..self.sources.len()).find(|column| self.may_have_undecoded_keys(*column))
         else {
             return Ok(());
         };
 
         let encoding = self.encoding_name(column);
-        let message = Decision::UndecodedBytes.label(format_args!(
+        let why = Decision::UndecodedBytes.explain(format_args!(
             "{}: the stored keys may be undecoded {encoding}, so decoding could give a key a second row. To keep \
              such keys, remove as. If the table is new or its keys are decoded, set as = \"decoded-{encoding}\"",
             self.entry_name(column)
         ));
         let entry = self.section.columns.get(&self.table.columns()[column].name);
-        Err(entry.map_or(message.clone(), |entry| entry.mistake(&message)))
+        Err(why.embedded(|text| entry.map_or(text.to_owned(), |entry| entry.mistake(text))))
     }
 
     fn may_have_undecoded_keys(&self, column: usize) -> bool {

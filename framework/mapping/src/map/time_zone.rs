@@ -15,7 +15,7 @@ use crate::value::session_zone::{DatabaseZone, INSTANT_FOR_SYSTEM, SessionZone};
 use crate::value::wall_time::ParsedTimestamp;
 use crate::value::{self, ColumnReadOptions, Zone};
 use oncesink_engine::Diagnostic;
-use oncesink_engine::internal::{Decision, names};
+use oncesink_engine::internal::{Decision, Explanation, names};
 
 /// The way in which a row can get a shifted time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -276,7 +276,7 @@ impl<T: Table> Mapping<T> {
             self.describe_column(*column),
             self.describe_shift(*check)
         );
-        Some(self.table_warning("time_zone", Decision::ShiftedTime.label(message)))
+        Some(self.table_warning("time_zone", Decision::ShiftedTime.explain(message)))
     }
 
     /// Returns a message if the table and the options already show that rows would get a shifted time.
@@ -366,12 +366,12 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Refuses a mapping whose instants the session's zone cannot keep exact.
-    pub(super) fn check_session_zone(&self) -> Result<(), String> {
+    pub(super) fn check_session_zone(&self) -> Result<(), Explanation> {
         if let Some(column) = (0..self.converters.len()).find(|column| self.sends_instants_to_system(*column))
         {
             let name = &self.table.columns()[column].name;
             let message = format_args!("{name} would get {INSTANT_FOR_SYSTEM}");
-            return Err(Decision::SystemZone.label(message));
+            return Err(Decision::SystemZone.explain(message));
         }
 
         // The statement for a record that `newer` ignores assigns each column its own value, which passes
@@ -383,7 +383,7 @@ impl<T: Table> Mapping<T> {
                  trigger needs local time",
                 self.table.display(),
                 zone.name()
-            ))),
+            )).into()),
             _ => Ok(()),
         }
     }

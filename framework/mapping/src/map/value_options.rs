@@ -1,7 +1,7 @@
 //! Applies the options `round`, `time_format`, `convert_like` and `timestamp_converter` to the converters of a
 //! mapping.
 
-use oncesink_engine::internal::Decision;
+use oncesink_engine::internal::{Decision, Explanation};
 
 use super::mapping::Mapping;
 use super::source::ColumnSource;
@@ -81,11 +81,11 @@ impl<T: Table> Mapping<T> {
                 converter.timestamp_converter.clone_from(&options.timestamp_converter);
             }
         }
-        self.check_ignored_zone()
+        Ok(())
     }
 
     /// Refuses a `timestamp_converter` that would ignore `zone`, unless the mapping imitates a connector.
-    fn check_ignored_zone(&self) -> Result<(), String> {
+    pub(super) fn check_ignored_zone(&self) -> Result<(), Explanation> {
         let Some(name) = self.section.zone.as_ref().filter(|_| self.section.convert_like.is_none()) else {
             return Ok(());
         };
@@ -96,12 +96,13 @@ impl<T: Table> Mapping<T> {
                 && let Some(entry) = self.section.columns.get(&column.name)
                 && Zone::find(name)?.differs_from_utc()
             {
-                return Err(entry.mistake(&Decision::IgnoredZone.label(format_args!(
+                let why = Decision::IgnoredZone.explain(format_args!(
                     "columns.{}: timestamp_converter computes in UTC, and ignores zone = {name:?}. To apply that \
                      zone, {}. If UTC is meant, set zone = \"UTC\", which also applies to the other columns",
                     column.name,
                     transform.alternative_with_zone()
-                ))));
+                ));
+                return Err(why.embedded(|text| entry.mistake(text)));
             }
         }
         Ok(())

@@ -22,7 +22,6 @@ use crate::batch::encode::{EncodedBatch, TopicMappings};
 use crate::config::table_pattern::TableObstacle;
 use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
-pub use crate::ddl::advice::without_advice;
 pub use crate::ddl::generated_key::{generated_key, with_primary_key};
 pub use crate::ddl::limits::FEWER_COLUMNS;
 pub use crate::ddl::needed::{DdlPlan, ExistingPrimaryKey};
@@ -244,6 +243,7 @@ impl<T: Table> TableFactory<T> {
         let expressions = ParsedExpression::all(&section, &*table, self.dialect)?;
         self.with_expressions(section, table, expressions.into_iter().map(with_parameters).collect())
             .map(TableRoute::from)
+            .map_err(|why| why.text)
     }
 }
 

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use oncesink_engine::internal::Explanation;
 use oncesink_engine::{Diagnostic, Record};
 
 use super::declared_units::{self, UnitVotes};
@@ -24,7 +25,9 @@ pub(super) fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
 pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {
     // A preview maps one record at a time, and so cannot show these bad records.
     let merged = MergedKeys::among(topic, records).into_iter().next();
-    let merged = merged.map(|bad| Diagnostic::warning("merged_keys", bad.message));
+    let merged = merged.map(|bad| {
+        Diagnostic::explained("merged_keys", Explanation { text: bad.message, decision: bad.decision })
+    });
     if !topic.mappings().any(needs_sample) {
         return Vec::from_iter(merged);
     }

@@ -1,10 +1,10 @@
 //! Lists the objects and options that are known to spoil the rows of a topic. The engine refuses the topic if
 //! the condition of one is met. [`target`](super::target) defines the terms.
 
-use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::tables::{
     CopiedTable, Hazard, HazardCondition, HazardousObject, TopicHazards,
 };
+use oncesink_engine::internal::{Decision, Explanation};
 
 use super::target::PUBLISH_VIA_ROOT;
 use super::trigger_writes::written_tables;
@@ -33,7 +33,7 @@ impl<T: Table> Mapping<T> {
         let ordinary = triggers.filter(|trigger| trigger.is_off_in_replica_mode);
         found.ordinary_triggers.extend(ordinary.map(|trigger| format!("{} on {table}", trigger.name)));
 
-        let shifted_times = self.time_zone_refusal().map(|why| Decision::ShiftedTime.label(why));
+        let shifted_times = self.time_zone_refusal().map(|why| Decision::ShiftedTime.explain(why));
         found.needs_time_zone |= shifted_times.is_some() || !self.zone_checks.is_empty();
         let always = |problem| Hazard { condition: HazardCondition::Always, problem, object: None };
         found.hazards.extend(shifted_times.map(always));
@@ -41,7 +41,7 @@ impl<T: Table> Mapping<T> {
         if self.section.is_copy() {
             found.hazards.extend(self.table.objects().iter().filter_map(|object| {
                 if self.accepts(object) {
-                    self.describe_unkept(object).map(always)
+                    self.describe_unkept(object).map(|problem| always(problem.into()))
                 } else {
                     self.hazard_of(object)
                 }
@@ -91,7 +91,8 @@ impl<T: Table> Mapping<T> {
                 (name, Some(fix.clone()), self.harm_of_trigger(name)?)
             }
             TableObject::Ancestor { name, is_partitioned } => {
-                let problem = format!("table {table}: {}", self.describe_overlap(name, *is_partitioned));
+                let problem =
+                    self.describe_overlap(name, *is_partitioned).context(format_args!("table {table}"));
                 return Some(Hazard {
                     condition: HazardCondition::StartsBeside(name.clone()),
                     problem,
@@ -117,7 +118,7 @@ impl<T: Table> Mapping<T> {
         let persists = if is_persistent { ", even in replica mode" } else { "" };
         Some(Hazard {
             condition,
-            problem: format!("table {table}: {problem}{persists}"),
+            problem: format!("table {table}: {problem}{persists}").into(),
             object: Some(object),
         })
     }
@@ -145,14 +146,14 @@ impl<T: Table> Mapping<T> {
     }
 
     /// Says what happens if the sink also copies a table that contains the rows of this one.
-    pub(super) fn describe_overlap(&self, parent: &str, is_partitioned: bool) -> String {
+    pub(super) fn describe_overlap(&self, parent: &str, is_partitioned: bool) -> Explanation {
         if is_partitioned {
             return format!(
                 "it is a partition of {parent}, which the sink also writes, so an old snapshot can undo updates \
                  and bring back deleted rows. {PUBLISH_VIA_ROOT}"
-            );
+            ).into();
         }
-        Decision::InheritedTable.label(format_args!(
+        Decision::InheritedTable.explain(format_args!(
             "it inherits from {parent}, which the sink also writes, so its rows can be copied twice. Snapshot that \
              table with SELECT * FROM ONLY in snapshot.select.statement.overrides, and then set {} in the \
              table mapping. If {parent} has no rows of its own, you can remove its topic from the sink \

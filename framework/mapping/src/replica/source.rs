@@ -67,7 +67,7 @@ pub(crate) fn lost_cascades<T: Table>(step: &RowStep<'_, '_, T>) -> Option<Diagn
          them off and MySQL may not log them",
         names::list(&keys)
     );
-    let warning =
-        Diagnostic::warning(code, Decision::LostCascade.label(text)).about(format!("cascades of {table}"));
+    let warning = Diagnostic::explained(code, Decision::LostCascade.explain(text))
+        .about(format!("cascades of {table}"));
     Some(warning.with_advice(format!("{DECIDE_CASCADES}. See {MYSQL_SOURCE}{stop}")))
 }

@@ -12,6 +12,7 @@
 use std::collections::BTreeSet;
 
 use oncesink_engine::Diagnostic;
+use oncesink_engine::internal::Explanation;
 use oncesink_engine::internal::names;
 use oncesink_engine::internal::tables::NEEDS_REPLICA_MODE;
 
@@ -155,8 +156,8 @@ fn describe_object<T: Table>(
     object: &TableObject,
     mapping: &Mapping<T>,
     written_tables: &BTreeSet<&str>,
-) -> Option<String> {
-    Some(match object {
+) -> Option<Explanation> {
+    let message = match object {
         TableObject::ForeignKey { name, parent } => format!(
             "foreign key {name} to {parent} can stop the sink or lose rows, because changes do not arrive in \
              the order that it needs. {USE_REPLICA_MODE}"
@@ -183,7 +184,9 @@ fn describe_object<T: Table>(
             describe_unique_index(mapping, name, columns, fix.as_deref())?
         }
         TableObject::Ancestor { name, .. } if !written_tables.contains(name.as_str()) => return None,
-        TableObject::Ancestor { name, is_partitioned } => mapping.describe_overlap(name, *is_partitioned),
+        TableObject::Ancestor { name, is_partitioned } => {
+            return Some(mapping.describe_overlap(name, *is_partitioned));
+        }
 
         // Its foreign key has a warning.
         TableObject::DeleteAction { .. } => return None,
@@ -207,7 +210,8 @@ fn describe_object<T: Table>(
         | TableObject::NondeterministicIndex { .. }
         | TableObject::CommittingProcedure { .. }
         | TableObject::UnusableType { .. } => return None,
-    })
+    };
+    Some(message.into())
 }
 
 /// Returns the message for a unique index, or `None` if it is harmless or the user has accepted it.

@@ -64,9 +64,9 @@ impl Doubt {
         }
     }
 
-    /// Returns the message of the doubt that has [caused](causes) an error.
-    pub(crate) fn cause_of(&self, error: &BadRecord) -> Option<String> {
-        self.noted.borrow().iter().find(|doubt| causes(doubt, error)).map(|doubt| doubt.message.clone())
+    /// Returns the doubt that has [caused](causes) an error.
+    pub(crate) fn cause_of(&self, error: &BadRecord) -> Option<BadRecord> {
+        self.noted.borrow().iter().find(|doubt| causes(doubt, error)).cloned()
     }
 
     /// Removes all doubts, and returns the first one.
@@ -83,7 +83,7 @@ impl Doubt {
 
 /// Returns whether an error may be a mere consequence of the decision that a doubt asks for.
 pub(crate) fn causes(doubt: &BadRecord, error: &BadRecord) -> bool {
-    match Decision::named_in(&doubt.message) {
+    match doubt.decision {
         Some(Decision::CsvHeader) => true,
         // These decide which field a column gets.
         Some(Decision::HiddenValue | Decision::FlattenedName) => {

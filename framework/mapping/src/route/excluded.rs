@@ -104,6 +104,6 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
         let keeps_nulls = self.mapping.unknown != UnknownFieldPolicy::Error;
         Cutter::new(Vec::new(), &exclusion)
             .unmapped(fields, keeps_nulls, value.arena())
-            .map_err(|fault| RecordError::new(fault.reason, fault.what))
+            .map_err(RecordError::from)
     }
 }

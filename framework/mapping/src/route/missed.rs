@@ -6,6 +6,7 @@
 //!
 //! [`super::moved`] finds the hidden deletes of the copies that watch their filters.
 
+use oncesink_engine::Reason;
 use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::path::Path;
 
@@ -166,7 +167,8 @@ impl<T: Table> RoutedValue<'_, '_, T> {
             mapping.table.display()
         );
         if self.matched.is_empty() {
-            let error = RecordError::unknown_record(Decision::MissedTruncate.label(message));
+            let error =
+                RecordError::explained(Reason::UnknownRecord, Decision::MissedTruncate.explain(message));
             return Err(Box::new(mapping.reject(self.record, error, None)));
         }
         self.doubt.note(|| mapping.undecided(self.record, Decision::MissedTruncate, message, None));

@@ -10,6 +10,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use oncesink_engine::internal::Explanation;
 use oncesink_engine::internal::manual::ROUTING_BY_A_FIELD;
 use oncesink_engine::{BadRecord, Reason, command_hints};
 
@@ -162,7 +163,7 @@ impl<T: Table> Mapping<T> {
     pub(crate) fn without_named_table(&self, input: FilterInput<'_, '_>) -> Option<Box<BadRecord>> {
         let (pattern, table) = (self.section.table_pattern.as_ref()?, self.table.display());
         let missing = |message: String| RecordError::new(Reason::MissingTable, message);
-        let unusable = |message: String| RecordError::new(Reason::UnusableTable, message);
+        let unusable = |why: Explanation| RecordError::explained(Reason::UnusableTable, why);
 
         let error = match &self.section.obstacle {
             None if !self.is_stand_in() => missing(describe_missing_table(&table, Some(NEEDS_SCHEMA))),
@@ -176,9 +177,11 @@ impl<T: Table> Mapping<T> {
                  database. If it is missing, {} prints the statement that creates it",
                 command_hints::command("check --ddl")
             )),
-            Some(TableObstacle::Dropped) => unusable(describe_dropped_table(&table, input.record.topic())),
+            Some(TableObstacle::Dropped) => {
+                unusable(describe_dropped_table(&table, input.record.topic()).into())
+            }
             Some(TableObstacle::Unsuitable(why)) => {
-                unusable(format!("table {table} cannot be written: {why}"))
+                unusable(why.clone().context(format_args!("table {table} cannot be written")))
             }
             Some(TableObstacle::Forbidden(what)) => names_no_table(pattern, &format!("{table} {what}")),
         };

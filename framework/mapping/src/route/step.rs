@@ -338,7 +338,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
             false,
             value.arena(),
         );
-        cut.map_err(|fault| mapping.bad_record(self.record, fault.reason, fault.what.into(), None))?;
+        cut.map_err(|fault| mapping.reject(self.record, fault.into(), None))?;
 
         // The array of a position in the path remains even if nothing is left in it.
         unmapped.retain(|(name, part)| path.first().is_none_or(|first| first != name) || !part.is_hollow());

@@ -3,7 +3,6 @@
 //! This is the only module of `route` that uses the row builder, which is in a higher layer.
 
 use oncesink_engine::BadRecord;
-use oncesink_engine::internal::Decision;
 
 use super::doubt::Doubt;
 use super::step::{RoutedValue, RowStep};
@@ -22,7 +21,7 @@ impl<T: Table> RoutedValue<'_, '_, T> {
         };
 
         let errors = self.matched.iter().enumerate().filter_map(error_of).map(|bad| *bad);
-        errors.filter(|bad| Decision::named_in(&bad.message).is_some()).collect()
+        errors.filter(|bad| bad.decision.is_some()).collect()
     }
 }
 

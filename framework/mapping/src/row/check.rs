@@ -234,6 +234,7 @@ impl<'b> RowBuilder<'b> {
             }
             if !messages.contains(&other.message) {
                 messages.push(other.message);
+                found.decision = found.decision.or(other.decision);
             }
         }
         found.message = messages.join("; ");

@@ -1,6 +1,5 @@
 //! Finds all problems of a record, so that `check` can report them together. A sink stops at the first one.
 
-use oncesink_engine::internal::Decision;
 use oncesink_engine::internal::sink::RecordJudgement;
 use oncesink_engine::{BadRecord, Reason, Record};
 
@@ -70,7 +69,7 @@ impl<'b, T: Table> RecordReader<'_, 'b, T> {
         let doubts = self.router.take_doubts();
 
         if let Err(bad) = routed {
-            let is_undecided = Decision::named_in(&bad.message).is_some();
+            let is_undecided = bad.decision.is_some();
             add_new(&mut errors, *bad);
 
             // Each of the later mappings may need the same decision.

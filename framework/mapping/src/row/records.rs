@@ -89,8 +89,9 @@ fn complete_error<'b, T: Table>(
     let mut bad = if step.action == RowAction::Write { row.with_other_errors(step, bad) } else { bad };
     bad.message.extend(step.element.or(step.input.nth).map(|nth| format!(" (in the row at index {nth})")));
 
-    let Some(decision) = step.input.doubt.cause_of(&bad) else { return step.with_advice(row, bad) };
-    bad.message += &format!(". This may follow from {decision}");
+    let Some(doubt) = step.input.doubt.cause_of(&bad) else { return step.with_advice(row, bad) };
+    bad.message += &format!(". This may follow from {}", doubt.message);
+    bad.decision = bad.decision.or(doubt.decision);
     bad
 }
 

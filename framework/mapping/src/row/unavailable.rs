@@ -154,7 +154,10 @@ impl<T: Table> RowStep<'_, '_, T> {
 
     #[cold]
     fn omitted_value_error(&self, field: &str) -> RecordError {
-        RecordError::new(Reason::Rejected, Decision::UnavailableValue.label(self.describe_unavailable(field)))
+        RecordError::explained(
+            Reason::Rejected,
+            Decision::UnavailableValue.explain(self.describe_unavailable(field)),
+        )
     }
 
     fn describe_unavailable(&self, field: &str) -> String {

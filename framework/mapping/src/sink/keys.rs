@@ -100,7 +100,7 @@ impl<T: Table> Mapping<T> {
             Some(old) if is_unique(&**table, old) || !is_fresh => {
                 let message =
                     self.describe_key_change(old, "The old key is still unique, so the records are waiting");
-                return Err(Failure::new(Class::SickObject, Decision::ChangedPrimaryKey.label(message)));
+                return Err(Decision::ChangedPrimaryKey.explain(message).into_failure(Class::SickObject));
             }
             Some(_) if earlier.replaced.as_ref().is_some_and(|restored| is_same(restored, &new)) => None,
             Some(old) => Some(old),

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use oncesink_engine::internal::Explanation;
 use oncesink_engine::internal::manual::FILLED_TABLES;
 use oncesink_engine::internal::members::{AcceptedRows, NamedTable, TableRequest};
 use oncesink_engine::internal::tables::{CopiedTable, TopicHazards};
@@ -59,7 +60,8 @@ impl<D: Database, C> TableSink<D, C> {
                         }
                         Err(SinkError::Failed(failure)) if concerns_one_table(&failure) => {
                             D::roll_back_to_savepoint(tx).await?;
-                            Some(TableObstacle::Unsuitable(failure.message))
+                            let decision = failure.decision();
+                            Some(TableObstacle::Unsuitable(Explanation { text: failure.message, decision }))
                         }
                         Err(error) => return Err(error),
                     }
@@ -163,7 +165,7 @@ impl<D: Database, C> TableSink<D, C> {
 
         hazards.hazards.truncate(lengths.0);
         hazards.copies.truncate(lengths.1);
-        Err(Failure::fatal(why).into())
+        Err(why.into_failure(Class::Fatal).into())
     }
 
     /// Fails if a table that is not a member yet may already have the rows of the topic.
@@ -207,14 +209,14 @@ impl<D: Database, C> TableSink<D, C> {
         let warning = |mapping: &Mapping<D::Table>| {
             let table = mapping.table.display();
             let message = match mapping.section.obstacle.as_ref().filter(|_| !open.contains(&table))? {
-                TableObstacle::Dropped => describe_dropped_table(&table, topic),
+                TableObstacle::Dropped => describe_dropped_table(&table, topic).into(),
                 TableObstacle::Unsuitable(why) => {
-                    format!("its records wait, because it cannot be written: {why}")
+                    why.clone().context("its records wait, because it cannot be written")
                 }
-                TableObstacle::Forbidden(what) => format!("its records are bad, because it {what}"),
+                TableObstacle::Forbidden(what) => format!("its records are bad, because it {what}").into(),
                 TableObstacle::Missing(_) | TableObstacle::Hidden => return None,
             };
-            Some(Diagnostic::warning("unusable_table", message).about(table))
+            Some(Diagnostic::explained("unusable_table", message).about(table))
         };
         self.mappings.unusable_mappings(topic).filter_map(warning).collect()
     }

@@ -50,10 +50,7 @@ impl<T: Table> TopicMappings<T> {
                 return Ok(());
             }
             if row.is_partial {
-                explained = Some(BadRecord {
-                    message: format!("{}{}", bad.message, describe_placeholder()),
-                    ..bad.clone()
-                });
+                explained.insert(bad.clone()).message += &describe_placeholder();
             } else if let Some(column) = row.omitted_required {
                 let error = explained.insert(mapping.missing_field_error(record, column));
                 error.message += ". Such a record can only update a row, and no row has this key";

@@ -130,7 +130,8 @@ impl<D: Database, C> TableSink<D, C> {
             expressions.push((expression, parameters));
         }
 
-        Ok(D::TABLE_FACTORY.with_expressions(section, table, expressions.into()).map_err(wrong)?)
+        let mapping = D::TABLE_FACTORY.with_expressions(section, table, expressions.into());
+        Ok(mapping.map_err(|why| why.context(name).into_configuration_error())?)
     }
 
     /// Prepares a statement from the configuration. `rejected` describes an error that a retry cannot fix.

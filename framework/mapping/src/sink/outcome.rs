@@ -132,8 +132,10 @@ impl<T: Table> BatchSummary<T> {
                 ),
             };
 
-            let bad = RecordError::undecided(decision, format!("{table}: {why}")).into_bad_record(&record);
-            Some(BadRecord { table: Some(table), ..bad })
+            let mut bad =
+                RecordError::undecided(decision, format!("{table}: {why}")).into_bad_record(&record);
+            bad.table = Some(table);
+            Some(bad)
         });
         bad_records.collect()
     }

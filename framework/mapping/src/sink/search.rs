@@ -6,7 +6,7 @@
 //! The search sets no savepoint for each record, because that would use up transaction IDs.
 
 use oncesink_engine::internal::SuspectedCause;
-use oncesink_engine::{BadRecord, Batch, DataError, Failure, Reason, SinkError, Written};
+use oncesink_engine::{BadRecord, Batch, Failure, SinkError, Written};
 
 use super::changes::BatchChanges;
 use super::outcome::{BatchSummary, MissingRow};
@@ -137,10 +137,6 @@ impl<T: Table> Search<T> {
     fn bad_record(&self, batch: &Batch, changes_index: usize, failure: Failure) -> Option<BadRecord> {
         let position = self.changes.table_changes[changes_index].changes.record?;
         let place = batch.parts()[position.part].topic_partition().clone();
-
-        let Failure { message, sql_state, data, .. } = failure.context("write");
-        let unknown = DataError { reason: Reason::ServerData, table: None, column: None };
-        let DataError { reason, table, column } = data.map_or(unknown, |data| *data);
-        Some(BadRecord { place, offset: position.offset, reason, message, sql_state, table, column })
+        Some(failure.context("write").into_bad_record(place, position.offset))
     }
 }

@@ -6,7 +6,7 @@
 use std::fmt::{self, Write};
 
 use oncesink_engine::Reason;
-use oncesink_engine::internal::names;
+use oncesink_engine::internal::{Decision, names};
 use serde::de::{self, Expected, Unexpected};
 
 use crate::decode::error::RecordError;
@@ -17,6 +17,7 @@ use crate::value::ConversionError;
 pub(super) struct TypeError {
     reason: Reason,
     message: String,
+    decision: Option<Decision>,
     /// The way to the value, beginning with the innermost step.
     path: Vec<PathStep>,
 }
@@ -31,7 +32,7 @@ enum PathStep {
 
 impl TypeError {
     pub(super) fn new(reason: Reason, message: impl Into<String>) -> Self {
-        Self { reason, message: message.into(), path: Vec::new() }
+        Self { reason, message: message.into(), decision: None, path: Vec::new() }
     }
 
     /// Returns the error for a value that cannot be converted to the expected type.
@@ -39,7 +40,8 @@ impl TypeError {
     pub(super) fn from_fault(fault: &ConversionError, expected: &dyn Expected) -> Self {
         // The advice in parentheses is about the options of a table mapping, which a custom sink lacks.
         let found = fault.what.split(" (").next().unwrap_or_default();
-        Self::new(fault.reason, format!("expected {expected}, but found {found}"))
+        let message = format!("expected {expected}, but found {found}");
+        Self { decision: fault.decision, ..Self::new(fault.reason, message) }
     }
 
     pub(super) fn in_field(self, name: &str) -> Self {
@@ -82,7 +84,7 @@ impl std::error::Error for TypeError {}
 
 impl From<TypeError> for RecordError {
     fn from(error: TypeError) -> Self {
-        Self::new(error.reason, error.to_string())
+        Self { reason: error.reason, message: error.to_string(), decision: error.decision }
     }
 }
 

@@ -45,20 +45,39 @@ pub(crate) mod wall_time;
 use std::borrow::Cow;
 
 use oncesink_engine::Reason;
+use oncesink_engine::internal::Decision;
 
 /// The reason why a value does not fit its column.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct ConversionError {
     /// The stable reason code.
     pub reason: Reason,
     /// A description that completes "field x: ... does not fit column y". It must not contain the value.
     pub what: Cow<'static, str>,
+    /// The decision that the description asks for.
+    #[doc(hidden)]
+    pub decision: Option<Decision>,
 }
 
 impl ConversionError {
     /// Creates an error from a reason code and a description.
     pub fn new(reason: Reason, what: impl Into<Cow<'static, str>>) -> Self {
-        Self { reason, what: what.into() }
+        Self { reason, what: what.into(), decision: None }
+    }
+
+    /// Returns the error for a value that needs a decision.
+    #[cold]
+    pub(crate) fn undecided(decision: Decision, what: impl std::fmt::Display) -> Self {
+        Self { reason: decision.reason(), what: decision.label(what).into(), decision: Some(decision) }
+    }
+
+    /// Puts text in front of the description.
+    #[doc(hidden)]
+    #[cold]
+    #[must_use]
+    pub fn with_prefix(self, prefix: &str) -> Self {
+        Self { what: format!("{prefix}{}", self.what).into(), ..self }
     }
 }
 

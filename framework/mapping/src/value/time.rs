@@ -342,7 +342,7 @@ fn out_of_range() -> ConversionError {
 
 #[cold]
 fn instant_in_system_zone() -> ConversionError {
-    ConversionError::new(Decision::SystemZone.reason(), Decision::SystemZone.label(INSTANT_FOR_SYSTEM))
+    ConversionError::undecided(Decision::SystemZone, INSTANT_FOR_SYSTEM)
 }
 
 fn nonexistent_local_time() -> ConversionError {

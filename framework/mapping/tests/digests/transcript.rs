@@ -3,6 +3,7 @@
 use std::fmt::Write;
 use std::sync::Arc;
 
+use oncesink_engine::internal::Decision;
 use oncesink_engine::schemas::Schemas;
 use oncesink_engine::{Batch, Part, Reason, Severity, Shown, SinkError, SliceBuilder, TopicPartition};
 use oncesink_mapping::internal::offline::{self, DeclaredTable, OfflineConnector, TableFactory};
@@ -145,6 +146,7 @@ pub(crate) fn replay(
             Ok(Ok(planned)) => return write_plan(&planned, out),
             Ok(Err(SinkError::Bad(bad))) => {
                 for bad in &bad {
+                    assert_eq!(bad.decision, Decision::of_stored_reason(&bad.message), "{bad}");
                     let place = (&bad.table, &bad.column, &bad.sql_state);
                     writeln!(out, "bad {}: {} {place:?}", bad.offset, bad.code()).unwrap();
                 }

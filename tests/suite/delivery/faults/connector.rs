@@ -80,16 +80,7 @@ impl Sink<Postgres> for FaultySink {
             Fault::MiscountsRecords => return Ok(Written::records(offsets.len() + 1)),
             Fault::InventsBadRecords => {
                 let place = oncesink::TopicPartition::new("nowhere", 7);
-                return Err(BadRecord {
-                    place,
-                    offset: 99,
-                    reason: Reason::Rejected,
-                    message: "never given".into(),
-                    sql_state: None,
-                    table: None,
-                    column: None,
-                }
-                .into());
+                return Err(BadRecord::new(place, 99, Reason::Rejected, "never given").into());
             }
             Fault::Panics if offsets.contains(&PANICS_AT) => panic!("by order"),
             Fault::None | Fault::Panics | Fault::PanicsWhileEncoding => "SELECT 1",

@@ -108,8 +108,12 @@ async fn write_and_check<W: CaseDatabase>(name: &str, case: &Case, size: usize, 
         .collect();
     found.sort_unstable();
     assert_eq!(found, expected.bad, "{context}: bad records: {messages:#?}");
-    for bad in bad.iter().filter(|bad| !bad.reason.is_skippable()) {
-        assert!(Decision::named_in(&bad.message).is_some(), "{context}: no decision is named: {bad}");
+    for bad in bad.iter() {
+        assert!(
+            bad.reason.is_skippable() || bad.decision.is_some(),
+            "{context}: no decision is named: {bad}"
+        );
+        assert_eq!(bad.decision, Decision::of_stored_reason(&bad.message), "{context}: {bad}");
     }
     for advice in &expected.advice {
         assert!(
@@ -258,16 +262,8 @@ fn place((rec, offset): &Placed) -> Place {
 
 /// Converts the server's error for a single record into a bad record, as the engine does.
 fn to_bad_record((rec, offset): &Placed, failure: Failure) -> BadRecord {
-    let data = failure.data.expect("the details of the rejected data");
-    BadRecord {
-        place: TopicPartition::new(rec.topic.as_str(), rec.partition),
-        offset: *offset,
-        reason: data.reason,
-        message: failure.message,
-        sql_state: failure.sql_state,
-        table: data.table,
-        column: data.column,
-    }
+    assert!(failure.data.is_some(), "the details of the rejected data are missing: {failure}");
+    failure.into_bad_record(TopicPartition::new(rec.topic.as_str(), rec.partition), *offset)
 }
 
 /// Returns the parts of a batch, as a sink reads them that has started after the beginning of each partition.

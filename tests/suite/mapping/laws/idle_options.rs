@@ -6,7 +6,6 @@
 
 use std::sync::Arc;
 
-use oncesink::internal::Decision;
 use oncesink::internal::offline::{self, DeclaredTable};
 use oncesink::{Part, SinkError, SliceBuilder, TopicPartition};
 use oncesink_test_support::SeededRandom;
@@ -128,7 +127,7 @@ impl Example {
         match run.unwrap_or_else(|why| panic!("{mappings}: {why}")).effects.remove(0) {
             Ok(rows) => format!("{rows:?}"),
             Err(SinkError::Bad(bad)) => {
-                format!("{} {:?}", bad[0].code(), Decision::named_in(&bad[0].message))
+                format!("{} {:?}", bad[0].code(), bad[0].decision)
             }
             Err(other) => panic!("{other}"),
         }

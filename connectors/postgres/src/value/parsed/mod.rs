@@ -149,7 +149,7 @@ fn array(
         _ if raw.starts_with('[') && !takes_arrays => array(syntax, delimiter, raw, form, depth + 1),
         _ => match scalar(syntax, raw, form) {
             Ok(text) => Ok(quoted(&text)),
-            Err(fault) => Err(ConversionError::new(fault.reason, format!("an array with {}", fault.what))),
+            Err(fault) => Err(fault.with_prefix("an array with ")),
         },
     };
     let texts = elements(raw)?.into_iter().map(element).collect::<Result<Vec<_>, _>>()?;

@@ -353,15 +353,7 @@ mod tests {
     use crate::model::error::Reason;
 
     fn bad(offset: i64) -> BadRecord {
-        BadRecord {
-            place: TopicPartition::new("t", 0),
-            offset,
-            reason: Reason::Rejected,
-            message: "no".into(),
-            sql_state: None,
-            table: None,
-            column: None,
-        }
+        BadRecord::new(TopicPartition::new("t", 0), offset, Reason::Rejected, "no")
     }
 
     /// Builds a part with records at the even offsets below 20, and marks those in `aside` as bad.

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::config::SinkConfig;
+use crate::model::decision::Explanation;
 use crate::model::error::{Class, Failure};
 use crate::model::topics::Topics;
 use crate::runtime::erased::{ErasedConfig, ErasedStore};
@@ -86,10 +87,10 @@ impl NewTopicWatcher {
             let (arrived, troubled) = self.admit(&new).await;
             for (topic, failure) in troubled {
                 rest = rest.max(AGAIN_AFTER.min(every.saturating_mul(10)));
-                let words = failure.to_string();
-                if logged.get(&topic) != Some(&words) {
-                    warn_not_read(&self.settings.name, &topic, &words);
-                    logged.insert(topic, words);
+                let reason = Explanation::from(&failure);
+                if logged.get(&topic) != Some(&reason) {
+                    warn_not_read(&self.settings.name, &topic, &reason.text);
+                    logged.insert(topic, reason);
                 }
             }
 

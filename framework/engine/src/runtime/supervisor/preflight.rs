@@ -52,6 +52,7 @@ use self::table_facts::record_table_facts;
 use self::takeover::InheritedTables;
 use crate::clients::kafka::Monitor;
 use crate::config::{KafkaSection, SinkConfig, SinkSection};
+use crate::model::decision::Explanation;
 use crate::model::diagnostic::Severity;
 use crate::model::error::{Class, Failure};
 use crate::model::inbox::{self, SeenIds};
@@ -109,7 +110,7 @@ pub struct StartupCheckReport {
     /// The topics that only a pattern matches and that cannot be written now, each with the reason. They are
     /// not in `targets` or `partitions`, and a running sink reads them once they can be written.
     #[doc(hidden)]
-    pub left_out: BTreeMap<Arc<str>, String>,
+    pub left_out: BTreeMap<Arc<str>, Explanation>,
     /// A warning for each new topic that has lost records which another consumer group has written.
     #[doc(hidden)]
     pub expired_history: BTreeMap<Arc<str>, String>,
@@ -300,7 +301,7 @@ struct SelectedTopics {
     /// The topics in `partitions` that are matched and not named.
     matched: Vec<MatchedTopic>,
     /// The matched topics that cannot be written now, each with the reason.
-    left_out: BTreeMap<Arc<str>, String>,
+    left_out: BTreeMap<Arc<str>, Explanation>,
     /// The partition counts of the topics in `partitions` and in `left_out`.
     partitions_with_left_out: BTreeMap<Arc<str>, i32>,
 }

@@ -195,7 +195,10 @@ impl Sampler {
         let (settings, topic) = (&self.settings, &*sampled.name);
         let ranges = in_time(self.unread(sampled)).await?;
         let first = self.read(topic, &ranges).await?;
-        let refusal = |why| Failure::fatal(format!("sinks.{}: topic {topic}: {why}", settings.name));
+        let refusal = |why: Diagnostic| {
+            Failure::fatal(format!("sinks.{}: topic {topic}: {why}", settings.name))
+                .with_decision(why.decision)
+        };
         if sampled.may_need_decision
             && let Some(why) = self.needed_decision(sampled, &first).await?
         {
@@ -253,7 +256,7 @@ impl Sampler {
     async fn decision_in(&self, topic: &str, samples: &[&[Part]]) -> Result<Option<Diagnostic>, Failure> {
         let records = Vec::from_iter(samples.iter().copied().flatten().flat_map(Part::records));
         let account = self.sink_for(topic, samples).await?.account(topic, &records).unwrap_or_default();
-        Ok(account.diagnostics.into_iter().find(|one| one.decision.is_some()))
+        Ok(account.diagnostics.into_iter().find(Diagnostic::awaits_decision))
     }
 
     /// Returns the sink with the tables that some sampled records name. None of them becomes a member.
@@ -383,7 +386,8 @@ fn refuse(settings: &SinkConfig, topic: &str, count: usize, bad: &BadRecord) -> 
          on_bad_record = {policy:?} would reject the whole topic. Fix the configuration or the table. To see \
          the records, run: {preview}. The first is {bad}. To reject any number of records, even all of them, \
          set bad_records_max = \"none\""
-    )))
+    ))
+    .with_decision(bad.decision))
 }
 
 /// Returns the first error if all records are bad.

@@ -254,7 +254,7 @@ impl StatusLogger {
             line += &format!(".\n  To resume all stopped and paused partitions of the topic, run: {resume}");
         }
         stop.others.push(partition);
-        let decision = Decision::named_in(reason).map(Decision::name);
+        let decision = Decision::of_stored_reason(reason).map(Decision::name);
         tracing::error!(topic, partition, offset, decision, "{line}");
         true
     }
@@ -308,7 +308,7 @@ impl StatusLogger {
                     topic,
                     partition,
                     offset = stored,
-                    decision = Decision::named_in(&halt.reason).map(Decision::name),
+                    decision = Decision::of_stored_reason(&halt.reason).map(Decision::name),
                     "{place}{at} stopped: {}. {flow}. Offset {offset} and later records have not been \
                      written.\n  After fixing the table or the producer, run: {to_resume}\n  A change of the \
                      configuration or of your own code needs a restart of the sink.{or_dead_letter}\n  To \

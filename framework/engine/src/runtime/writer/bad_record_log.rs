@@ -106,7 +106,7 @@ fn line(policy: OnBadRecord, bad: &BadRecord) {
         partition = bad.place.partition,
         offset = bad.offset,
         reason = bad.code(),
-        decision = Decision::named_in(&bad.message).map(Decision::name),
+        decision = bad.decision.map(Decision::name),
         table = bad.table.as_deref(),
         column = bad.column.as_deref(),
         "{}@{} {what}: {}",

@@ -251,15 +251,7 @@ mod tests {
         let (mut buffered_counts, batch_builder) = (BufferedCounts::default(), batch_builder());
         let whole = part(0, &[0, 1, 2, 3]);
         buffered_counts.begin(std::slice::from_ref(&whole));
-        let bad = |offset| BadRecord {
-            place: place(),
-            offset,
-            reason: Reason::Rejected,
-            message: String::new(),
-            sql_state: None,
-            table: None,
-            column: None,
-        };
+        let bad = |offset| BadRecord::new(place(), offset, Reason::Rejected, "");
         buffered_counts.bad(std::slice::from_ref(&whole), &[bad(3), bad(2)]);
         let (before, _) = whole.before(2).unwrap();
         buffered_counts.discard(&place());

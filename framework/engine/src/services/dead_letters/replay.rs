@@ -22,7 +22,6 @@ use super::{
 use crate::clients::schemas::Schemas;
 use crate::model::batch::Part;
 use crate::model::custom_sink::AfterCommitQueue;
-use crate::model::decision::Decision;
 use crate::model::error::{Class, Failure};
 use crate::model::hazards::refuse_own_hazards;
 use crate::model::inbox::{self, DedupeOptions};
@@ -403,8 +402,8 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                 first if first == offset => bad.message.shrink_to_fit(),
                 first => {
                     let same = format!("as at offset {first}");
-                    bad.message =
-                        Decision::named_in(&bad.message).map_or(same.clone(), |known| known.label(&same));
+                    bad.message = bad.decision.map_or(same.clone(), |decision| decision.label(&same));
+                    bad.advice_start = None;
                 }
             }
         }

@@ -14,9 +14,7 @@ use crate::model::commit_refusal::CommitRefusal;
 use crate::model::custom_sink::{
     CallSupervisor, catch_panic, classify_guard_failure, classify_missing_row, stray_commit,
 };
-use crate::model::error::{
-    BadRecord, Class, CommitFailure, DataError, Failure, FailureCause, Reason, SinkError,
-};
+use crate::model::error::{Class, CommitFailure, Failure, FailureCause, SinkError};
 use crate::model::inbox::{self, BatchEventIds, DedupePlan};
 use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
@@ -51,7 +49,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                 Err(SinkError::Bad(bad)) => bad,
                 Err(SinkError::Failed(failure)) if failure.class != Class::BadRecord => return Err(failure),
                 Err(SinkError::Failed(failure)) if letters.len() == 1 => {
-                    vec![refused(&pass.place, first, failure)]
+                    vec![failure.into_bad_record(pass.place.clone(), first)]
                 }
                 Err(SinkError::Failed(_)) => {
                     waiting.extend([letters.split_off(letters.len() / 2), letters]);
@@ -378,12 +376,4 @@ fn own_table_failure(failure: Failure) -> Failure {
         Class::BadRecord => Failure { class: Class::Fatal, ..failure.context("marking the dead letters") },
         _ => failure,
     }
-}
-
-/// Converts the server's rejection of a single dead letter to a bad record.
-fn refused(place: &TopicPartition, offset: i64, failure: Failure) -> BadRecord {
-    let Failure { message, sql_state, data, .. } = failure;
-    let unknown = DataError { reason: Reason::ServerData, table: None, column: None };
-    let DataError { reason, table, column } = data.map_or(unknown, |data| *data);
-    BadRecord { place: place.clone(), offset, reason, message, sql_state, table, column }
 }

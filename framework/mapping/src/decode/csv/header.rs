@@ -92,5 +92,5 @@ pub(super) fn changed_order() -> RecordError {
     let message = "this CSV header has another order than fields, so later records would fill the wrong columns. \
                    Put its names into fields in its order, and set header = \"skip\". If the line is data, set \
                    header = \"none\"";
-    RecordError::new(Reason::ChangedHeader, Decision::CsvHeader.label(message))
+    RecordError::explained(Reason::ChangedHeader, Decision::CsvHeader.explain(message))
 }

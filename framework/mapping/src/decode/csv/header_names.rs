@@ -69,7 +69,7 @@ impl<'t> HeaderNames<'t> {
             self.format.line(&mut rest).is_ok() && self.format.skip_blank_lines(rest).is_empty();
 
         let reason = if is_only_line { Reason::ChangedHeader } else { Decision::CsvHeader.reason() };
-        RecordError::new(reason, Decision::CsvHeader.label(ADVICE))
+        RecordError::explained(reason, Decision::CsvHeader.explain(ADVICE))
     }
 
     /// Returns the number of blank lines that begin a record, and the text after them.

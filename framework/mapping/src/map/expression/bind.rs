@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use oncesink_engine::internal::Explanation;
 use oncesink_engine::{BadRecord, Reason, Record};
 
 use super::{ColumnExpression, ParsedExpression};
@@ -24,8 +25,12 @@ pub(crate) struct ExpressionBinding<T> {
 
 impl<T: Table> TableFactory<T> {
     /// Compiles a table mapping for an existing table.
-    pub(crate) fn map_table(self, section: TableMappingSection, table: Arc<T>) -> Result<Mapping<T>, String> {
-        let mut mapping = Mapping::of(section, table)?;
+    pub(crate) fn map_table(
+        self,
+        section: TableMappingSection,
+        table: Arc<T>,
+    ) -> Result<Mapping<T>, Explanation> {
+        let mut mapping = Mapping::compile(section, table)?;
         mapping.table_factory = Some(self);
         Ok(mapping)
     }
@@ -36,7 +41,7 @@ impl<T: Table> TableFactory<T> {
         written: TableMappingSection,
         table: Arc<T>,
         expressions: Arc<[(ParsedExpression, T)]>,
-    ) -> Result<Mapping<T>, String> {
+    ) -> Result<Mapping<T>, Explanation> {
         if expressions.is_empty() {
             return self.map_table(written, table);
         }
@@ -74,14 +79,14 @@ impl<T: Table> TableFactory<T> {
             refuse_identifying_column(expression, &written, &*table)?;
         }
 
-        let mut mapping = Mapping::of(section, Arc::new(extended))?;
+        let mut mapping = Mapping::compile(section, Arc::new(extended))?;
         mapping.merge.expressions = compiled;
         mapping.table_factory = Some(self);
         if let Some(newer) = &written.newer
             && mapping.merge.version.is_some_and(|version| mapping.merge.is_parameter(version))
         {
             let message = "only an expression reads this field; map it to a column of its own";
-            return Err(newer.mistake(&format!("newer = {:?}: {message}", newer.value)));
+            return Err(newer.mistake(&format!("newer = {:?}: {message}", newer.value)).into());
         }
         mapping.binding = Some(ExpressionBinding { table, section: written, expressions });
         mapping.choose_nullable_cells();
@@ -95,7 +100,7 @@ impl<T: Table> TableFactory<T> {
         mapping: &Mapping<T>,
         section: TableMappingSection,
         table: Arc<T>,
-    ) -> Result<Mapping<T>, String> {
+    ) -> Result<Mapping<T>, Explanation> {
         match &mapping.binding {
             Some(binding) => self.with_expressions(section, table, Arc::clone(&binding.expressions)),
             None => self.map_table(section, table),

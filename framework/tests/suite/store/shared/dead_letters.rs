@@ -24,9 +24,9 @@ fn bad_part(partition: i32, reason: Reason, contents: &[RecordContent<'_>]) -> P
         let sql_state = Some("23514".into());
         let column = Some("amount".into());
         let place = place.clone();
-        let message = "words".into();
-        let table = Some("public.rows".into());
-        assert!(part.set_aside(BadRecord { place, offset, reason, message, sql_state, table, column }));
+        let mut bad = BadRecord::new(place, offset, reason, "words");
+        (bad.sql_state, bad.table, bad.column) = (sql_state, Some("public.rows".into()), column);
+        assert!(part.set_aside(bad));
     }
 
     part

@@ -97,7 +97,12 @@ async fn follow_every_answer<P: Performer>(setting: Setting) {
             for step in steps(case.stop) {
                 performer.step(&step).await;
             }
-            assert_eq!(Decision::named_in(performer.message()), Some(decision), "{}", performer.message());
+            assert_eq!(
+                Decision::of_stored_reason(performer.message()),
+                Some(decision),
+                "{}",
+                performer.message()
+            );
 
             let steps = steps(text);
             let (last, _) = split_word(steps.last().expect("a step"));

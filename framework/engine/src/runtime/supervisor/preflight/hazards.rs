@@ -10,7 +10,8 @@ use tokio::sync::Mutex;
 
 use super::{OpenedTargets, open_targets};
 use crate::config::SinkConfig;
-use crate::model::error::Failure;
+use crate::model::decision::Explanation;
+use crate::model::error::{Class, Failure};
 use crate::model::hazards::{Seniority, SinkHazards};
 use crate::model::store::Store;
 use crate::model::topics::Topics;
@@ -22,7 +23,7 @@ pub(super) async fn find_refused_topics(
     store: &ErasedStore,
     selection: &Topics,
     opened: &OpenedTargets,
-) -> Result<BTreeMap<Arc<str>, String>, Failure> {
+) -> Result<BTreeMap<Arc<str>, Explanation>, Failure> {
     let mut hazards = SinkHazards::default();
     opened.add_hazards(&mut hazards);
     if hazards.conflicts(|_| Seniority::New).is_empty() {
@@ -37,7 +38,10 @@ pub(super) async fn find_refused_topics(
     let is_later =
         |topic: &Arc<str>| !stored.is_empty() && !stored.contains(topic) && !selection.is_named(topic);
     if !refused.iter().copied().all(is_later) {
-        return Err(Failure::fatal(format!("sinks.{}: {}", settings.name, hazards.describe(&conflicts))));
+        return Err(hazards
+            .describe(&conflicts)
+            .context(format_args!("sinks.{}", settings.name))
+            .into_failure(Class::Fatal));
     }
 
     let reason = |topic| hazards.describe(conflicts.iter().filter(|conflict| conflict.refused == topic));
@@ -112,7 +116,7 @@ impl HazardGuard {
         let mut conflicts = hazards.conflicts(seniority);
         conflicts.retain(|conflict| topics.contains(conflict.refused));
         if !conflicts.is_empty() {
-            return Err(Failure::fatal(hazards.describe(&conflicts)));
+            return Err(hazards.describe(&conflicts).into_failure(Class::Fatal));
         }
 
         accepted.extend(topics);

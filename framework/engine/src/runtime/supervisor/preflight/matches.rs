@@ -10,6 +10,7 @@ use std::time::Instant;
 
 use super::{MoveCheck, OpenedTargets, open_targets, refuse_filled_targets, retry_own_table_error};
 use crate::config::SinkConfig;
+use crate::model::decision::Explanation;
 use crate::model::error::{Class, Failure};
 use crate::model::position::StartPolicy;
 use crate::model::store::Store;
@@ -22,7 +23,7 @@ use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 /// A topic and its number of partitions.
 pub(super) type MatchedTopic = (Arc<str>, i32);
 /// The reason for each topic that is left out.
-type LeftOutTopics = BTreeMap<Arc<str>, String>;
+type LeftOutTopics = BTreeMap<Arc<str>, Explanation>;
 
 pub(super) struct PatternMatches<'a> {
     pub(super) settings: &'a SinkConfig,
@@ -88,7 +89,7 @@ impl PatternMatches<'_> {
             match group {
                 _ if !may_concern_one_topic(&failure) => return Err(failure),
                 [topic] => {
-                    left_out.insert(Arc::clone(topic), failure.to_string());
+                    left_out.insert(Arc::clone(topic), Explanation::from(&failure));
                 }
                 _ => {
                     let (first, second) = group.split_at(group.len() / 2);
@@ -143,7 +144,8 @@ impl PatternMatches<'_> {
         let mut later_matches = BTreeSet::from_iter(unread.into_iter().map(|(topic, _)| Arc::clone(topic)));
         later_matches.retain(|topic| !self.matches_any(&new_patterns, topic));
 
-        let mut filled = moves.find(sink.as_deref(), &later_matches).await?.refused;
+        let moved = moves.find(sink.as_deref(), &later_matches).await?.refused;
+        let mut filled = LeftOutTopics::from_iter(moved.into_iter().map(|(topic, why)| (topic, why.into())));
         for topic in &later_matches {
             let only = BTreeSet::from([Arc::clone(topic)]);
             match refuse_filled_targets(
@@ -158,7 +160,7 @@ impl PatternMatches<'_> {
             {
                 Ok(()) => {}
                 Err(failure) if may_concern_one_topic(&failure) => {
-                    filled.insert(Arc::clone(topic), failure.to_string());
+                    filled.insert(Arc::clone(topic), Explanation::from(&failure));
                 }
                 Err(failure) => return Err(failure),
             }
@@ -172,7 +174,7 @@ impl PatternMatches<'_> {
     /// stall.
     pub(super) async fn report(&self, left_out: &LeftOutTopics, live: &LiveSink) -> Result<(), Failure> {
         let never_read = self.without_offsets(left_out).await?;
-        for (topic, reason) in left_out {
+        for (topic, Explanation { text: reason, .. }) in left_out {
             warn_not_read(&self.settings.name, topic, reason);
             if !never_read.iter().any(|(other, _)| *other == topic) {
                 let scope = StallScope::Topic(Arc::clone(topic));

@@ -169,7 +169,7 @@ impl StartupChecks<'_> {
                 return Err(Failure::fatal(format!("sinks.{}: {reason}", settings.name)));
             }
         }
-        writable.leave_out(copies);
+        writable.leave_out(copies.into_iter().map(|(topic, reason)| (topic, reason.into())).collect());
         Ok(())
     }
 

@@ -443,15 +443,7 @@ mod tests {
 
     #[test]
     fn a_pause_by_the_limit_on_bad_records_is_told_from_a_persons() {
-        let bad = BadRecord {
-            place: TopicPartition::new("t", 0),
-            offset: 7,
-            reason: Reason::UnknownField,
-            message: "field \"colour\"".into(),
-            sql_state: None,
-            table: None,
-            column: None,
-        };
+        let bad = BadRecord::new(TopicPartition::new("t", 0), 7, Reason::UnknownField, "field \"colour\"");
         let flooded = PartitionHalt::too_many_bad_records(&bad, 20);
         assert_eq!(flooded.noted(), Some("paused"));
         assert_eq!(

@@ -260,15 +260,7 @@ fn lost_partitions_are_released_without_answering_the_group() {
 #[test]
 fn bad_record_stops_its_partition_until_the_row_is_changed() {
     let (mut machine, claims) = machine_with_running(1);
-    let bad = BadRecord {
-        place: topic_partition(0),
-        offset: 5,
-        reason: Reason::Rejected,
-        message: "no".into(),
-        sql_state: None,
-        table: None,
-        column: None,
-    };
+    let bad = BadRecord::new(topic_partition(0), 5, Reason::Rejected, "no");
     let reason = GiveUpReason::Stopped { bad, leader_epoch: Some(3) };
     machine.step(PartitionEvent::Gone { place: topic_partition(0), claim: claims[0], reason });
     machine.step(PartitionEvent::Released { place: topic_partition(0), claim: claims[0] });

@@ -269,8 +269,9 @@ impl WriterLoop {
 
 /// Converts a server's data error into the description of a bad record that has yet to be identified.
 pub(super) fn describe_data_error(failure: Failure) -> DataErrorDescription {
+    let decision = failure.decision();
     let Failure { message, sql_state, data, .. } = failure;
     let unknown = || DataError { reason: Reason::ServerData, table: None, column: None };
     let DataError { reason, table, column } = data.map_or_else(unknown, |data| *data);
-    DataErrorDescription { reason, message, sql_state, table, column }
+    DataErrorDescription { reason, decision, message, sql_state, table, column }
 }

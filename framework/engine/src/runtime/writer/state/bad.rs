@@ -287,7 +287,7 @@ impl BadRecordStreak {
 impl DataErrorDescription {
     /// Builds the bad record once its partition and offset are known.
     pub(super) fn of(self, place: TopicPartition, offset: i64) -> BadRecord {
-        let Self { reason, message, sql_state, table, column } = self;
-        BadRecord { place, offset, reason, message, sql_state, table, column }
+        let Self { reason, decision, message, sql_state, table, column } = self;
+        BadRecord { decision, sql_state, table, column, ..BadRecord::new(place, offset, reason, message) }
     }
 }

@@ -114,6 +114,7 @@ pub(crate) enum ReadInterruption {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct DataErrorDescription {
     pub(crate) reason: crate::model::error::Reason,
+    pub(crate) decision: Option<crate::model::decision::Decision>,
     pub(crate) message: String,
     pub(crate) sql_state: Option<String>,
     pub(crate) table: Option<String>,

@@ -149,15 +149,7 @@ fn part(partition: i32, bad: bool) -> Part {
     let mut part = Part::whole(Arc::new(builder.build()));
     let message = String::new();
     let reason = Reason::Check;
-    assert!(part.set_aside(BadRecord {
-        place,
-        offset: 8,
-        reason,
-        message,
-        sql_state: None,
-        table: None,
-        column: None
-    }));
+    assert!(part.set_aside(BadRecord::new(place, 8, reason, message)));
 
     part
 }

@@ -76,15 +76,7 @@ pub(super) fn claim(partition: i32) -> ClaimNumber {
 }
 
 pub(super) fn bad_record(partition: i32, offset: i64) -> BadRecord {
-    BadRecord {
-        place: topic_partition(partition),
-        offset,
-        reason: Reason::Rejected,
-        message: "no".into(),
-        sql_state: None,
-        table: None,
-        column: None,
-    }
+    BadRecord::new(topic_partition(partition), offset, Reason::Rejected, "no")
 }
 
 /// The records in these tests have leader epoch 0.
@@ -98,7 +90,7 @@ pub(super) fn check_violation() -> DataErrorDescription {
 
 pub(super) fn data_error(reason: Reason) -> DataErrorDescription {
     let (message, sql_state) = ("check".into(), Some("23514".into()));
-    DataErrorDescription { reason, message, sql_state, table: Some("t".into()), column: None }
+    DataErrorDescription { reason, decision: None, message, sql_state, table: Some("t".into()), column: None }
 }
 
 /// Returns the intervals of every transaction that the effects start, in order.
