@@ -121,39 +121,34 @@ fn fill<'w>(start: &str, words: impl IntoIterator<Item = &'w str>, indent: usize
 /// Splits text after each space. A suggested command counts as one word, because a command that contains a
 /// line break cannot be pasted into a shell. So does SQL at the end, whose quoted names may contain spaces.
 fn words(text: &str) -> Vec<&str> {
-    let program = format!("{} ", command_hints::program());
-    let (mut words, mut rest) = (Vec::<&str>::new(), text);
+    let (mut rest, sql) = command_hints::split_at_sql(text);
+    let mut words = Vec::<&str>::new();
     while !rest.is_empty() {
-        if words.last() == Some(&"run: ") && rest.ends_with(';') {
-            words.push(rest);
-            break;
-        }
-
-        let is_command = words.last().is_none_or(|word| word.ends_with(": "))
-            && [program.as_str(), "kafka-"].iter().any(|start| rest.starts_with(start));
+        let is_command =
+            words.last().is_none_or(|word| word.ends_with(": ")) && command_hints::begins_with_command(rest);
         let ends: &[&str] = if is_command { &[". ", "; ", ", ", " ("] } else { &[" "] };
         let after_space = |end: &&str| Some(rest.find(end)? + end.find(' ')? + 1);
         let (word, after) = rest.split_at(ends.iter().filter_map(after_space).min().unwrap_or(rest.len()));
         words.push(word);
         rest = after;
     }
+
+    words.extend(Some(sql).filter(|sql| !sql.is_empty()));
     words
 }
 
 /// Breaks a line that is longer than `width` between its sentences or clauses. Whatever may have to be pasted
-/// stays whole: a single sentence, quoted text, a series of SQL statements, and a line that asks to run them.
+/// stays whole: a single sentence, quoted text, and a line that has SQL.
 pub(crate) fn break_at_sentences(line: &str, width: usize) -> String {
-    let is_sql = |text: &str| text.chars().take(2).all(|letter| letter.is_ascii_uppercase());
-    if measure_text_width(line) <= width
-        || ["Run: ", "run: "].iter().flat_map(|word| line.split(word).skip(1)).any(is_sql)
-    {
+    let (_, sql) = command_hints::split_at_sql(line);
+    if measure_text_width(line) <= width || !sql.is_empty() {
         return line.to_owned();
     }
 
     let (mut is_quoted, mut starts) = (false, vec![0]);
     for (index, next) in line.char_indices() {
         let (before, rest) = line.split_at(index);
-        let begins_clause = (before.ends_with("; ") && !is_sql(rest)) || rest.starts_with("(if ");
+        let begins_clause = before.ends_with("; ") || rest.starts_with("(if ");
         if !is_quoted && (before.ends_with(". ") || begins_clause) {
             starts.push(index);
         }
@@ -196,10 +191,22 @@ mod tests {
     fn the_statements_of_a_long_line_stay_together() {
         let line = "it lacks two policies; add them. Run: CREATE POLICY a; CREATE POLICY b;";
         assert_eq!(break_at_sentences(line, 25), line);
+
+        let command = "it lacks a table; add it. Run: oncesink migrate. Then start it";
         assert_eq!(
-            break_at_sentences(&line.replace("Run", "Use"), 25),
-            "it lacks two policies;\n    add them.\n    Use: CREATE POLICY a; CREATE POLICY b;"
+            break_at_sentences(command, 25),
+            "it lacks a table; add it.\n    Run: oncesink migrate.\n    Then start it"
         );
+    }
+
+    #[test]
+    fn sql_is_not_wrapped_whatever_it_begins_or_ends_with() {
+        for sql in ["ALTER TYPE t ADD VALUE 'a. b'", "alter table \"a b\" drop c;"] {
+            assert_eq!(
+                terminal(20).wrap(&format!("It fails. Run: {sql}")),
+                format!("It fails. Run:\n  {sql}")
+            );
+        }
     }
 
     #[test]

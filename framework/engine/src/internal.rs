@@ -28,8 +28,8 @@ pub mod attempt {
 
 pub mod command_hints {
     pub use crate::util::command_hints::{
-        DEFAULT_CONFIG, migrate_advice, name_config, name_implied_sinks, name_program, position_advice,
-        program, quoted,
+        DEFAULT_CONFIG, begins_with_command, migrate_advice, name_config, name_implied_sinks, name_program,
+        position_advice, program, quoted, split_at_sql,
     };
 }
 

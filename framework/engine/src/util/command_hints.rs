@@ -55,6 +55,21 @@ pub fn command(words: impl Display) -> String {
     format!("{} {words}{}", program(), CONFIG.get().map_or("", String::as_str))
 }
 
+/// Returns whether a text begins with a command of this program, or with one of Kafka's tools.
+pub fn begins_with_command(text: &str) -> bool {
+    text.strip_prefix(program()).is_some_and(|rest| rest.starts_with(' ')) || text.starts_with("kafka-")
+}
+
+/// Splits a line of a message into its prose and its SQL, which is empty if it has none.
+///
+/// A message marks SQL with `run: `. Unless a command follows those words, the rest of the line is SQL. The
+/// mark has to be in the text, because `status` also prints the reasons that other processes have stored.
+pub fn split_at_sql(line: &str) -> (&str, &str) {
+    let marks = ["Run: ", "run: "].into_iter().flat_map(|mark| line.match_indices(mark));
+    let ends = marks.map(|(start, mark)| start + mark.len());
+    line.split_at(ends.filter(|end| !begins_with_command(&line[*end..])).min().unwrap_or(line.len()))
+}
+
 /// Returns the advice for a missing internal table. New tables would make lost offsets look like a first start.
 pub fn migrate_advice() -> String {
     let [ours, dba] = ["migrate", "migrate --print"].map(command);
