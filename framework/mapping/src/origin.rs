@@ -109,7 +109,7 @@ impl<T: Table> TopicMappings<T> {
             if mapping.is_statement() {
                 return Err("it is written with the option sql, whose effects are unknown".to_owned());
             }
-            if mapping.absent.is_some() {
+            if !mapping.is_open() {
                 return Err(format!("{name} does not exist yet"));
             }
             if mapping.mode != Mode::Insert || mapping.replaces() {
@@ -174,7 +174,7 @@ impl<T: Table> TopicMappings<T> {
 impl<T: Table> Mapping<T> {
     /// See [`FindRowsByOffset::offset_keys`].
     pub(crate) fn offset_keys(&self) -> Vec<OffsetKey> {
-        if self.is_statement() || self.absent.is_some() {
+        if self.is_statement() || !self.is_open() {
             return Vec::new();
         }
 

@@ -129,7 +129,7 @@ impl<T: Table> TopicMappings<T> {
     /// tables.
     pub(crate) fn all_of(&self, topic: &str) -> Option<Vec<&Mapping<T>>> {
         let is_unopened =
-            |mapping: &Mapping<T>| mapping.section.table_pattern.is_some() && mapping.absent.is_some();
+            |mapping: &Mapping<T>| mapping.section.table_pattern().is_some() && !mapping.is_open();
         Some(self.topic(topic).ok()?.mappings().filter(|mapping| !is_unopened(mapping)).collect())
     }
 

@@ -59,7 +59,7 @@ fn route<T: Table>(
     }
     refuse_options(&[
         ("sql", section.sql.is_some()),
-        ("a field in table", section.table_pattern.is_some()),
+        ("a field in table", section.table_pattern().is_some()),
         ("create", section.creates),
         ("unknown_fields = \"add\"", section.adds_columns),
         // Only a bundled store can tell whether other partitions have written to the table.

@@ -11,6 +11,7 @@ use oncesink_engine::internal::members::NamedTable;
 
 use super::encode::TopicMappings;
 use crate::config::TableMappingSection;
+use crate::config::table_pattern::TableChoice;
 use crate::config::template::TableName;
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
@@ -41,7 +42,7 @@ impl<T: Table> TopicMappings<T> {
 
     /// Returns those of them whose tables are missing or cannot be written.
     pub(crate) fn unusable_mappings(&self, topic: &str) -> impl Iterator<Item = &Mapping<T>> {
-        self.named_mappings(topic).filter(|mapping| mapping.absent.is_some())
+        self.named_mappings(topic).filter(|mapping| !mapping.is_open())
     }
 
     /// Returns the tables that some records name, and that are not open.
@@ -68,7 +69,8 @@ impl<T: Table> TopicMappings<T> {
         let stand_in = routes.sections[*routes.configured.get(named.pattern)?].mapping()?;
 
         let name = TableName { schema: named.schema.clone(), table: named.table.clone() };
-        Some(TableMappingSection { named_table: Some(name), ..stand_in.section.clone() })
+        let table_choice = TableChoice::Member(Arc::clone(stand_in.section.table_pattern()?), name);
+        Some(TableMappingSection { table_choice, ..stand_in.section.clone() })
     }
 
     /// Returns these mappings with the tables that some records of a topic name. `compile` gets their
@@ -137,16 +139,15 @@ impl<T: Table> TopicRoutes<T> {
 
     fn sections_with(&self, added: Vec<TableRoute<T>>) -> Vec<TableRoute<T>> {
         let earlier = self.patterns.iter().flat_map(|pattern| &self.sections[pattern.tables()]);
-        let open = earlier.filter(|route| route.mapping().is_some_and(|mapping| mapping.absent.is_none()));
+        let open = earlier.filter(|route| route.mapping().is_some_and(|mapping| mapping.is_open()));
 
         // A configured mapping follows the tables that have its index, and an added table replaces an open
         // one.
         let mut sorted = BTreeMap::new();
         for route in open.cloned().chain(added) {
             let TableRoute::Write(mapping) = &route else { continue };
-            let section = &Arc::clone(mapping).section;
-            if let Some((pattern, name)) = section.table_pattern.as_ref().zip(section.named_table.clone()) {
-                sorted.insert((pattern.index, false, name), route);
+            if let TableChoice::Member(pattern, name) = &mapping.section.table_choice {
+                sorted.insert((pattern.index, false, name.clone()), route);
             }
         }
         for (index, section) in self.configured.iter().enumerate() {

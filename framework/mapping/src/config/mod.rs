@@ -41,7 +41,7 @@ pub(crate) use section::{
 pub(crate) use when::{CsvFields, FieldTest, FilterInput, RecordFilter};
 
 use crate::config::naming::FieldNaming;
-use crate::config::table_pattern::TablePattern;
+use crate::config::table_pattern::{TableChoice, TablePattern};
 use crate::config::template::{ANY_TOPIC, NameTemplate, TableName};
 use crate::value::session_zone::SessionZone;
 
@@ -71,7 +71,7 @@ pub trait TableSinkConfig: DeserializeOwned + Send + Sync + 'static {
         let mut names = Vec::new();
         for topic in topics {
             for (name, section) in self.sections(topic) {
-                if !section.has_table() || section.creates || section.table_pattern.is_some() {
+                if !section.has_table() || section.creates || section.table_pattern().is_some() {
                     continue;
                 }
                 let table =
@@ -176,7 +176,7 @@ impl ConfiguredTableMappings {
                 columns_of_others: self.columns_of_others(section, topic),
                 other_topic: self.other_topic(section, topic),
                 pattern: pattern.cloned(),
-                table_pattern: table_pattern.map(Arc::new),
+                table_choice: table_pattern.map(Arc::new).map_or(TableChoice::Fixed, TableChoice::Pattern),
                 ..section.clone()
             };
             (name, section)

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use super::events::ChangeEventOptions;
 use super::exclusions::Exclusions;
 use super::raw_section::RawSection;
-use super::table_pattern::{TableObstacle, TablePattern};
+use super::table_pattern::{TableChoice, TablePattern};
 use super::{ColumnOptions, FieldPath, RecordFilter};
 use crate::config::naming::FieldNaming;
 use crate::config::router::RegexRouter;
@@ -29,12 +29,8 @@ pub struct TableMappingSection {
     pub(crate) index: usize,
     /// The template of the table's name, `${topic}` by default.
     pub(crate) table: Option<String>,
-    /// That template for the section's topic, if it has a field of the record.
-    pub(crate) table_pattern: Option<Arc<TablePattern>>,
-    /// The one table of that pattern to which this copy of the options applies.
-    pub(crate) named_table: Option<TableName>,
-    /// Why that table is not open, unless it is only waiting to be created.
-    pub(crate) obstacle: Option<TableObstacle>,
+    /// What that template means for the section's topic.
+    pub(crate) table_choice: TableChoice,
     pub(crate) write_mode: WriteMode,
     /// How the rows of `write_mode` are written.
     pub(crate) mode: Mode,
@@ -284,9 +280,31 @@ impl TableMappingSection {
         std::iter::once(&self.when).chain(&self.delete_when)
     }
 
+    /// Returns the template of the table's name, if it has a field of the record.
+    #[inline]
+    pub(crate) fn table_pattern(&self) -> Option<&Arc<TablePattern>> {
+        match &self.table_choice {
+            TableChoice::Fixed => None,
+            TableChoice::Pattern(pattern) | TableChoice::Member(pattern, _) => Some(pattern),
+        }
+    }
+
+    /// Returns the one table of a pattern to which this copy of the options applies.
+    pub(crate) fn named_table(&self) -> Option<&TableName> {
+        match &self.table_choice {
+            TableChoice::Member(_, name) => Some(name),
+            TableChoice::Fixed | TableChoice::Pattern(_) => None,
+        }
+    }
+
+    /// Returns whether these are the options of a whole pattern, and not those of one table.
+    pub(crate) fn is_pattern(&self) -> bool {
+        matches!(self.table_choice, TableChoice::Pattern(_))
+    }
+
     /// Returns the field paths that the conditions and the name of the table read.
     pub(crate) fn tested_paths(&self) -> impl Iterator<Item = &FieldPath> {
-        let in_name = self.table_pattern.iter().flat_map(|pattern| pattern.field_paths());
+        let in_name = self.table_pattern().into_iter().flat_map(|pattern| pattern.field_paths());
         self.filters().flat_map(RecordFilter::field_paths).chain(in_name)
     }
 
@@ -296,7 +314,7 @@ impl TableMappingSection {
     }
 
     pub(crate) fn names_table_by_value(&self) -> bool {
-        self.table_pattern.as_ref().is_some_and(|pattern| pattern.reads_value())
+        self.table_pattern().is_some_and(|pattern| pattern.reads_value())
     }
 
     /// Refuses a pattern whose deletes could not name their table.
@@ -307,7 +325,7 @@ impl TableMappingSection {
             }
             _ => false,
         };
-        let mut paths = self.table_pattern.iter().flat_map(|pattern| pattern.field_paths());
+        let mut paths = self.table_pattern().into_iter().flat_map(|pattern| pattern.field_paths());
 
         // With `delete_when`, a soft delete does not need tombstones.
         let needs_tombstones = self.delete == Some(TombstoneAction::Tombstone)
@@ -325,7 +343,7 @@ impl TableMappingSection {
 
     /// Returns the name of the table for a topic. For a pattern, that is its text.
     pub(crate) fn table(&self, topic: &str) -> Result<TableName, String> {
-        self.named_table.clone().map_or_else(|| self.table_with(topic, self.pattern.as_ref()), Ok)
+        self.named_table().cloned().map_or_else(|| self.table_with(topic, self.pattern.as_ref()), Ok)
     }
 
     /// Like [`Self::table`], for a topic that matches this pattern of the sink.

@@ -3,8 +3,8 @@
 //! Invariant: the text of a field stays within one part of the name, so it can never select a schema.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
-use oncesink_engine::internal::Explanation;
 use oncesink_engine::internal::path::Path;
 
 use super::field_path::FieldPath;
@@ -24,19 +24,16 @@ pub(crate) struct TablePattern {
     pub(crate) default_schema: Option<String>,
 }
 
-/// Why a table that a record names is not open.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum TableObstacle {
-    /// It has never been a member, and does not exist. The text says why the sink has not created it.
-    Missing(Option<String>),
-    /// It has never been a member, and the account cannot know whether it has rows that a record deletes.
-    Hidden,
-    /// It is a member, and no longer exists.
-    Dropped,
-    /// It exists, but cannot be written until this problem is solved.
-    Unsuitable(Explanation),
-    /// No record may name it. The text says what it is, as in `is a partition`.
-    Forbidden(&'static str),
+/// How the options of a table mapping arrive at their table.
+#[derive(Clone, Debug, Default)]
+pub(crate) enum TableChoice {
+    /// The topic decides it.
+    #[default]
+    Fixed,
+    /// Each record names one.
+    Pattern(Arc<TablePattern>),
+    /// This copy of the options applies to one of the tables that records name.
+    Member(Arc<TablePattern>, TableName),
 }
 
 impl TablePattern {

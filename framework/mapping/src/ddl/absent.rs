@@ -11,6 +11,7 @@ use crate::declared::{DeclaredTable, TableFactory};
 use crate::decode::arena::RecordArena;
 use crate::dialect::mode::Mode;
 use crate::map::mapping::{Mapping, TombstonePolicy};
+use crate::map::table_state::{TableObstacle, TableState};
 use crate::route::router::RecordRouter;
 use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::route::topic::{TableRoute, TopicRoutes};
@@ -18,12 +19,22 @@ use crate::table::column::Table;
 use oncesink_engine::internal::path::Path;
 
 impl<T: Table> TableFactory<T> {
-    /// Compiles a table mapping for a table that does not exist yet. It uses a placeholder table with the
-    /// right name and no columns.
+    /// Compiles the stand-in of a pattern, or a table mapping for a table that does not exist yet.
     pub(crate) fn map_absent_table(
         self,
         section: TableMappingSection,
         name: TableName,
+    ) -> Result<TableRoute<T>, String> {
+        self.map_unopened_table(section, name, None)
+    }
+
+    /// Like [`Self::map_absent_table`], for a table that may have an obstacle. The mapping gets a placeholder
+    /// table with the right name and no columns.
+    pub(crate) fn map_unopened_table(
+        self,
+        section: TableMappingSection,
+        name: TableName,
+        obstacle: Option<TableObstacle>,
     ) -> Result<TableRoute<T>, String> {
         section.check_table_pattern()?;
 
@@ -60,7 +71,12 @@ impl<T: Table> TableFactory<T> {
             }
         }
 
-        (mapping.absent, mapping.table_factory) = (Some(name), Some(self));
+        mapping.table_factory = Some(self);
+        mapping.state = match obstacle {
+            Some(obstacle) => TableState::Blocked(name, obstacle),
+            None if section.is_pattern() => TableState::StandIn(name),
+            None => TableState::ToBeCreated(name),
+        };
         Ok(mapping.into())
     }
 }
@@ -120,9 +136,9 @@ impl<T: Table> TopicRoutes<T> {
     pub(crate) fn without_schema(&self, records: &[Record<'_>]) -> Option<Diagnostic> {
         // A pattern can have tables that were created by hand, and its missing ones are reported by their
         // records.
-        let needs = |mapping: &Mapping<T>| match mapping.section.table_pattern {
-            Some(_) => mapping.absent.is_none() && mapping.section.adds_columns,
-            None => mapping.absent.is_some() || mapping.section.adds_columns,
+        let needs = |mapping: &Mapping<T>| match mapping.section.table_pattern() {
+            Some(_) => mapping.is_open() && mapping.section.adds_columns,
+            None => !mapping.is_open() || mapping.section.adds_columns,
         };
         self.mappings().find(|mapping| needs(mapping))?;
 
@@ -132,7 +148,7 @@ impl<T: Table> TopicRoutes<T> {
             let _ = router.route(record, &mut |step| {
                 if step.location.is_some() && needs(step.mapping) {
                     has_schema |= step.row_schema().is_some();
-                    key = Some(if step.mapping.absent.is_some() {
+                    key = Some(if !step.mapping.is_open() {
                         "create = true"
                     } else {
                         "unknown_fields = \"add\""

@@ -32,7 +32,7 @@ impl<T: Table> TopicMappings<T> {
                 // A bad record is reported when it is written.
                 let _ = router.route(record, &mut |step| {
                     let mapping = step.mapping;
-                    if mapping.section.table_pattern.is_some()
+                    if mapping.section.table_pattern().is_some()
                         && mapping.is_to_be_created()
                         && step.needs_table()
                         && step.row_schema().is_some()

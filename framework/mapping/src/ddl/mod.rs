@@ -34,13 +34,13 @@ use self::columns::ColumnTypeEvidence;
 use self::new_columns::CopyAddition;
 use self::sql::{NewColumn, TableLayout};
 use crate::batch::encode::TopicMappings;
-use crate::config::table_pattern::TableObstacle;
 use crate::config::template::TableName;
 use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
 use crate::decode::schema::Schema;
 use crate::map::mapping::Mapping;
 use crate::map::projection::Projection;
+use crate::map::table_state::TableObstacle;
 use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::{TableRoute, TopicRoutes};
@@ -63,18 +63,18 @@ impl<T: Table> TopicMappings<T> {
     pub(crate) fn managed(&self, topic: &str) -> Vec<Managed> {
         let managed = |mapping: &Mapping<T>| {
             let section = &mapping.section;
-            let is_listed = match &section.named_table {
+            let is_listed = match section.named_table() {
                 None => section.manages(),
                 // A reset must learn which members are gone.
-                Some(_) => section.obstacle == Some(TableObstacle::Dropped),
+                Some(_) => matches!(mapping.obstacle(), Some(TableObstacle::Dropped)),
             };
-            let gets_columns = section.adds_columns && mapping.absent.is_none();
+            let gets_columns = section.adds_columns && mapping.is_open();
 
             (is_listed || gets_columns).then(|| Managed {
                 topic: topic.to_owned(),
                 table: mapping.table.display(),
-                creates: section.creates && section.table_pattern.is_none(),
-                exists: mapping.absent.is_none() || mapping.is_stand_in(),
+                creates: section.creates && section.table_pattern().is_none(),
+                exists: mapping.is_open() || mapping.is_stand_in(),
             })
         };
         self.topic(topic).into_iter().flat_map(TopicRoutes::mappings).filter_map(managed).collect()
@@ -128,7 +128,7 @@ impl<T: Table> TopicMappings<T> {
 
             // Create tables first, because a new table may take fields for which another table would
             // otherwise get columns.
-            layouts.sort_by_key(|layout| layout.mapping.absent.is_none());
+            layouts.sort_by_key(|layout| layout.mapping.is_open());
             match layouts.into_iter().next().map(|layout| self.generate_ddl(layout, table_factory, record)) {
                 Some(Ok((alteration, next))) => return Some((nth, alteration, next)),
                 Some(Err(failure)) => _ = refusal.get_or_insert(failure),
@@ -185,15 +185,14 @@ impl<T: Table> TopicMappings<T> {
         let recompile = |route: &TableRoute<T>| {
             let Some(old) = route.mapping() else { return Ok(route.clone()) };
             let section = || old.written_section().clone();
-            let has_table =
-                !old.is_statement() && old.section.obstacle.is_none() && old.table.display() == name;
+            let has_table = !old.is_statement() && old.obstacle().is_none() && old.table.display() == name;
 
-            match &old.absent {
+            match old.unopened_table() {
                 _ if has_table => {
                     table_factory.recompile(old, section(), Arc::clone(new)).map(TableRoute::from)
                 }
                 // A pattern can have a thousand tables.
-                _ if old.section.table_pattern.is_some() => Ok(route.clone()),
+                _ if old.section.table_pattern().is_some() => Ok(route.clone()),
                 Some(name) => Ok(table_factory.map_absent_table(section(), name.clone())?),
                 None => table_factory
                     .recompile(old, section(), Arc::clone(old.real_table()))
@@ -210,16 +209,11 @@ impl<T: Table> TopicMappings<T> {
 }
 
 impl<T: Table> Mapping<T> {
-    /// Returns whether the table is missing, and nothing is known to keep it from being created.
-    fn is_to_be_created(&self) -> bool {
-        self.absent.is_some() && !self.is_stand_in() && self.section.obstacle.is_none()
-    }
-
     /// Returns the statements that create the table or add these columns to it, and the resulting table.
     fn alteration(&self, layout: &TableLayout, factory: TableFactory<T>) -> (TableAlteration, T) {
         let (table, quoted, dialect) = (self.table.display(), self.table.sql(), factory.dialect);
 
-        let (sql, result) = match &self.absent {
+        let (sql, result) = match self.unopened_table() {
             Some(name) => {
                 let mut sql = layout.create(name, dialect);
                 if self.section.requires_primary_key {
@@ -232,13 +226,13 @@ impl<T: Table> Mapping<T> {
                 (layout.add(&quoted, dialect), (factory.extended)(&self.table, (factory.table)(&added)))
             }
         };
-        (TableAlteration { table, quoted, creates: self.absent.is_some(), sql }, result)
+        (TableAlteration { table, quoted, creates: !self.is_open(), sql }, result)
     }
 
     /// Returns why the database would refuse those statements.
     fn refusal(&self, layout: &TableLayout, factory: TableFactory<T>) -> Option<String> {
         let existing = Vec::from_iter(self.table.columns().iter().map(|column| column.name.as_str()));
-        limits::refusal(layout, self.absent.as_ref(), &existing, factory.dialect)
+        limits::refusal(layout, self.unopened_table(), &existing, factory.dialect)
     }
 }
 
@@ -267,11 +261,11 @@ impl<T: Table> TopicRoutes<T> {
         has_rows: bool,
     ) -> Option<RequiredTableLayout<'_, T>> {
         let mapping = self.sections[step.section].mapping()?;
-        if step.element > Some(0) || (mapping.absent.is_some() && !mapping.is_to_be_created()) {
+        if step.element > Some(0) || (!mapping.is_open() && !mapping.is_to_be_created()) {
             return None;
         }
 
-        if mapping.absent.is_some() {
+        if !mapping.is_open() {
             let mut inputs = column_inputs(mapping);
             inputs.add_row_of(step);
             return Some(RequiredTableLayout { mapping, layout: inputs.table(), warning: None });

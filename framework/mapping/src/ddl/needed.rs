@@ -98,8 +98,7 @@ pub trait DdlPlan: Any + Send + Sync {
 
 /// Returns the table of a mapping, unless it has none or a whole pattern of them.
 pub(crate) fn table_name(section: &TableMappingSection, topic: &str) -> Option<TableName> {
-    let is_one_table = section.table_pattern.is_none() || section.named_table.is_some();
-    section.table(topic).ok().filter(|_| section.has_table() && is_one_table)
+    section.table(topic).ok().filter(|_| section.has_table() && !section.is_pattern())
 }
 
 /// Implements [`DdlPlan`].
@@ -180,7 +179,7 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
         for (mapping, records) in &with_records {
             // A table of a pattern holds only its own records.
             can_continue &= plan.add_configured(topic, routes, mapping, records)
-                || mapping.section.table_pattern.is_some();
+                || mapping.section.table_pattern().is_some();
         }
 
         if !can_continue || !are_waiting {
@@ -208,7 +207,7 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
         let mappings = foreseen.map_or(mappings, |foreseen| foreseen.sink);
 
         // A table is only proposed if it could be inferred, and its absence is reported once.
-        let lacks_table = |mapping: &&Mapping<T>| mapping.absent.is_some() && !mapping.section.creates;
+        let lacks_table = |mapping: &&Mapping<T>| !mapping.is_open() && !mapping.section.creates;
         if mappings.all_of(topic)?.iter().any(lacks_table) { None } else { mappings.judge(topic, records) }
     }
 
@@ -283,7 +282,7 @@ impl<T: Table> PlannedTables<T> {
         let Some(name) = table_name(section, topic) else { return true };
         let missing = self.tables.get(&name).map(|table| missing_columns(section, &**table));
 
-        let is_named = section.named_table.is_some();
+        let is_named = section.named_table().is_some();
         let needs_nothing = if is_named { !self.vacancies.contains_key(&name) } else { section.creates };
         if missing.as_ref().map_or(needs_nothing, Vec::is_empty) {
             return true;
@@ -390,7 +389,7 @@ impl<T: Table> PlannedTables<T> {
     ) -> Result<(), String> {
         let mappings = self.compile(topic, records)?;
         let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
-        let mapping = routes.mappings().find(|mapping| id_of(mapping) == *wanted && mapping.absent.is_none());
+        let mapping = routes.mappings().find(|mapping| id_of(mapping) == *wanted && mapping.is_open());
         let Some(mapping) = mapping else { return Ok(()) };
         let Some(name) = table_name(&mapping.section, topic) else { return Ok(()) };
 
@@ -554,7 +553,7 @@ fn for_dropped_table(table: &TableName, sql: &str) -> String {
 }
 
 fn id_of<T>(mapping: &Mapping<T>) -> MappingId {
-    (mapping.section.index, mapping.section.named_table.clone())
+    (mapping.section.index, mapping.section.named_table().cloned())
 }
 
 /// Returns the columns that the options of a mapping name, and that its table lacks.

@@ -38,9 +38,11 @@ impl<T: Table> TopicRoutes<T> {
         records: &'s [Record<'r>],
     ) -> Vec<(&Mapping<T>, Cow<'s, [Record<'r>]>)> {
         let mut by_table = self.records_by_table(records);
-        let mut records_of = |section: &TableMappingSection| match &section.table_pattern {
+        let mut records_of = |section: &TableMappingSection| match section.table_pattern() {
             None => Some(Cow::Borrowed(records)),
-            Some(pattern) => by_table.remove(&(pattern.index, section.named_table.clone()?)).map(Cow::Owned),
+            Some(pattern) => {
+                by_table.remove(&(pattern.index, section.named_table().cloned()?)).map(Cow::Owned)
+            }
         };
 
         let mappings = self.mappings().filter(|mapping| !mapping.is_statement());
@@ -61,7 +63,7 @@ impl<T: Table> TableFactory<T> {
 
         let mut tables = Vec::new();
         for (mapping, records) in topic.mappings_with_records(records) {
-            let Some(name) = &mapping.absent else { continue };
+            let Some(name) = mapping.unopened_table() else { continue };
             let sampled = self.sampled_layout(topic, mapping, &records);
             let sampled = sampled.map_err(|why| format!("table {}: {why}", name.display()))?;
             let Some(SampledLayout { layout, lacks_schema }) = sampled else { continue };

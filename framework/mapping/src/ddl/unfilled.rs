@@ -37,7 +37,7 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
         // Errors are ignored here, because the check of the mapping reports bad records.
         let _ = router.route(record, &mut |step| {
             let mapping = step.mapping;
-            if step.action != RowAction::Write || mapping.absent.is_some() || mapping.is_statement() {
+            if step.action != RowAction::Write || !mapping.is_open() || mapping.is_statement() {
                 return Ok(());
             }
 

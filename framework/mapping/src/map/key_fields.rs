@@ -41,7 +41,7 @@ impl TableMappingSection {
     }
 
     fn has_in_name(&self, part: SourcePart) -> bool {
-        let mut paths = self.table_pattern.iter().flat_map(|pattern| pattern.field_paths());
+        let mut paths = self.table_pattern().into_iter().flat_map(|pattern| pattern.field_paths());
         paths.any(|path| SourcePart::at(path) == Some(part))
     }
 }

@@ -18,6 +18,7 @@ use super::matcher::NameMatcher;
 use super::projection::{Coverage, Projection};
 use super::source::ColumnSource;
 use super::surroundings::Surroundings;
+use super::table_state::TableState;
 use super::time_zone::ZoneCheck;
 use crate::config::exclusions::Exclusions;
 use crate::config::{FieldPath, TableMappingSection, TombstoneAction, UnknownFields, WriteMode};
@@ -135,8 +136,7 @@ pub struct Mapping<T> {
     pub(crate) constrained: Vec<usize>,
     /// The fields of a CSV line that a target without columns stores as text, although they have no source.
     pub(crate) unlisted_csv_fields: Vec<String>,
-    /// The name of the table, if that has not been created yet.
-    pub(crate) absent: Option<crate::config::template::TableName>,
+    pub(crate) state: TableState,
     /// This is present if DDL can be generated for the table.
     pub(crate) table_factory: Option<crate::declared::TableFactory<T>>,
     /// Present if columns have SQL expressions. `table` then ends with their parameter columns.
@@ -316,7 +316,7 @@ impl<T: Table> Mapping<T> {
                 || section.unknown_fields != UnknownFields::Error,
             key_fields_in_value: Vec::new(),
             unlisted_csv_fields: Vec::new(),
-            absent: None,
+            state: TableState::Open,
             table_factory: None,
             constrained: (0..columns).filter(|index| is_constrained(&*table, *index)).collect(),
             binding: None,

@@ -30,6 +30,7 @@ mod snapshot;
 pub(crate) mod source;
 mod spellings;
 mod surroundings;
+pub(crate) mod table_state;
 pub mod text_version;
 pub(crate) mod time_zone;
 mod triggers;

@@ -476,8 +476,7 @@ impl<T: Table> Mapping<T> {
                 .all(|source| source.is_outside_value() || is_raw(source))
         };
         // A record must not be found bad because the type of a column is unknown.
-        let is_table_unknown =
-            section.table_pattern.is_some() && (section.named_table.is_none() || section.obstacle.is_some());
+        let is_table_unknown = self.is_stand_in() || self.obstacle().is_some();
         let is_whole =
             |path: &FieldPath| matches!(path, FieldPath::Record(Path::Value(names)) if names.is_empty());
         let may_be_raw = || {

@@ -19,7 +19,6 @@ pub use self::effects::RowEffect;
 pub use self::propose::{ProposalRequest, TableProposal, toml_string};
 pub use self::validate::MappingValidation;
 use crate::batch::encode::{EncodedBatch, TopicMappings};
-use crate::config::table_pattern::TableObstacle;
 use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
 pub use crate::ddl::generated_key::{generated_key, with_primary_key};
@@ -30,6 +29,7 @@ pub use crate::declared::parse::tables;
 pub use crate::declared::{DeclaredColumn, DeclaredTable, DeclaredType, TableFactory};
 use crate::dialect::SqlDialect;
 use crate::map::expression::ParsedExpression;
+use crate::map::table_state::TableObstacle;
 pub use crate::replica::source::UNDECIDED_DELETES;
 use crate::route::topic::TableRoute;
 pub use crate::sink::ddl_plan::{read_ddl_plan, read_named_tables};
@@ -177,7 +177,7 @@ impl<T: Table> TableFactory<T> {
         records: &[Record<'_>],
     ) -> Result<TopicMappings<T>, String> {
         self.compile_with(keys, topic, records, &|name, section| {
-            if (section.creates || section.table_pattern.is_some())
+            if (section.creates || section.table_pattern().is_some())
                 && !tables.iter().any(|table| table.is(name))
             {
                 return Ok(None);
@@ -223,13 +223,13 @@ impl<T: Table> TableFactory<T> {
             }
             None => {
                 let name = section.table(topic)?;
-                if section.table_pattern.is_some() && section.named_table.is_none() {
+                if section.is_pattern() {
                     return self.map_absent_table(section, name);
                 }
                 let Some(table) = tables(&name, &section)? else {
-                    let is_missing = section.named_table.is_some() && !section.creates;
+                    let is_missing = section.named_table().is_some() && !section.creates;
                     let obstacle = is_missing.then_some(TableObstacle::Missing(None));
-                    return self.map_absent_table(TableMappingSection { obstacle, ..section }, name);
+                    return self.map_unopened_table(section, name, obstacle);
                 };
                 table
             }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use oncesink_engine::internal::path::Path;
 
+use crate::config::table_pattern::TableChoice;
 use crate::config::template::TableName;
 use crate::config::{ColumnOptions, ConfiguredTableMappings, FieldPath, TableMappingSection};
 use crate::declared::{DeclaredColumn, DeclaredTable, TableFactory};
@@ -73,7 +74,9 @@ impl<T: Table> TableFactory<T> {
     ) -> Result<TableRoute<T>, String> {
         // A pattern is compiled like the name of one table.
         section.check_table_pattern()?;
-        section.named_table = section.table_pattern.as_ref().map(|pattern| pattern.text());
+        if let Some(pattern) = section.table_pattern() {
+            section.table_choice = TableChoice::Member(Arc::clone(pattern), pattern.text());
+        }
 
         // A stand-in has no further indexes, so only the support for that option is checked.
         if !section.accept_unique_indexes.is_empty() {

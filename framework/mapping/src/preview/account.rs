@@ -296,7 +296,7 @@ fn should_be_object<T: Table>(step: &RowStep<'_, '_, T>, row_json: &str) -> bool
 /// `key.a.x` of the key `{"a": {"x": 1, "y": 2}, "b": 3}`, that is `key.a.y`, but not `key.b`.
 fn dropped_in_key<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
     // An explicit `unknown_fields` decides about these fields.
-    if step.mapping.checks_nested_fields || step.mapping.absent.is_some() {
+    if step.mapping.checks_nested_fields || !step.mapping.is_open() {
         return Vec::new();
     }
 

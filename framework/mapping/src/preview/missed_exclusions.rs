@@ -60,7 +60,7 @@ fn doubtful_entries<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = &Str
 fn stores_new_fields<T: Table>(mapping: &Mapping<T>) -> bool {
     matches!(mapping.unknown, UnknownFieldPolicy::Column(_))
         || mapping.section.adds_columns
-        || mapping.absent.is_some()
+        || !mapping.is_open()
 }
 
 /// Returns a decision for each entry that misses its field.

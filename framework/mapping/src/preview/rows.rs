@@ -160,7 +160,7 @@ impl<'b> TouchedRows<'b> {
 
     fn add<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
         let mapping = step.mapping;
-        if step.action == RowAction::Nothing || mapping.absent.is_some() {
+        if step.action == RowAction::Nothing || !mapping.is_open() {
             return Ok(());
         }
 

@@ -48,7 +48,7 @@ fn way<T: Table>(mapping: &Mapping<T>) -> String {
     if mapping.is_stand_in() {
         return format!("mode {mode}, into the table that each record names");
     }
-    if mapping.absent.is_some() {
+    if !mapping.is_open() {
         return format!("mode {mode}, into a table that is created with its first row");
     }
 

@@ -103,7 +103,7 @@ impl<T: Table> TopicMappings<T> {
 /// Returns whether a mapping changes rows by their key, in a table that has already been created.
 fn updates_existing_table<T: Table>(mapping: &Mapping<T>) -> bool {
     let changes_rows_by_key = mapping.mode.folds();
-    let table_exists = mapping.absent.is_none();
+    let table_exists = mapping.is_open();
     changes_rows_by_key && table_exists
 }
 

@@ -217,7 +217,7 @@ impl<T: Table> RowStep<'_, '_, T> {
 
         let obstacle = match mapping.surroundings.other_topic.get() {
             Some(topic) => format!("the row with its key may come from the topic {topic}"),
-            None if mapping.absent.is_some() => return None,
+            None if !mapping.is_open() => return None,
             None if step.action == RowAction::Write && !mapping.can_find_rows => {
                 "it would create a row that the condition may exclude".to_owned()
             }

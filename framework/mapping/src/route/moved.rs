@@ -334,7 +334,7 @@ impl<T: Table> RowStep<'_, '_, T> {
     fn into_removal(self) -> Option<Self> {
         let step = Self { kind: StepKind::Removal, ..self };
         let mapping = step.mapping;
-        if mapping.absent.is_some() {
+        if !mapping.is_open() {
             return None;
         }
 

@@ -18,11 +18,12 @@ use super::moved::Miss;
 use super::step::{RecordResult, RoutedValue};
 use super::topic::{TableRoute, TopicRoutes};
 use crate::config::FilterInput;
-use crate::config::table_pattern::{TableObstacle, TablePattern};
+use crate::config::table_pattern::{TableChoice, TablePattern};
 use crate::config::template::TableName;
 use crate::decode::error::RecordError;
 use crate::dialect::SqlDialect;
 use crate::map::mapping::Mapping;
+use crate::map::table_state::{TableObstacle, TableState};
 use crate::table::column::Table;
 
 /// The limit in bytes for each part of a name, on a database that has none.
@@ -42,13 +43,13 @@ impl PatternRoutes {
         let (mut all, mut by_name) = (Vec::new(), HashMap::new());
         for (index, route) in sections.iter().enumerate() {
             let Some(section) = route.mapping().map(|mapping| &mapping.section) else { continue };
-            match (&section.table_pattern, &section.named_table) {
-                (Some(_), Some(name)) => drop(by_name.insert(name.clone(), index)),
-                (Some(pattern), None) => {
+            match &section.table_choice {
+                TableChoice::Fixed => {}
+                TableChoice::Member(_, name) => drop(by_name.insert(name.clone(), index)),
+                TableChoice::Pattern(pattern) => {
                     let by_name = std::mem::take(&mut by_name);
                     all.push(Self { pattern: Arc::clone(pattern), stand_in: index, by_name });
                 }
-                (None, _) => {}
             }
         }
         all
@@ -135,14 +136,9 @@ impl<T: Table> TopicRoutes<T> {
 }
 
 impl<T: Table> Mapping<T> {
-    /// Returns whether this mapping stands for all tables of a pattern that have not been looked up.
-    pub(crate) fn is_stand_in(&self) -> bool {
-        self.section.table_pattern.is_some() && self.section.named_table.is_none()
-    }
-
     /// Returns the table that a record names for this mapping's pattern, or why it names none.
     fn named_table(&self, input: FilterInput<'_, '_>) -> Option<Result<TableName, RecordError>> {
-        let pattern = self.section.table_pattern.as_ref()?;
+        let pattern = self.section.table_pattern()?;
         let mut name = TableName::default();
 
         let problem = match pattern.name(input, &mut name) {
@@ -161,11 +157,11 @@ impl<T: Table> Mapping<T> {
 
     /// Returns why a record cannot be written to the table that it names, which is not open.
     pub(crate) fn without_named_table(&self, input: FilterInput<'_, '_>) -> Option<Box<BadRecord>> {
-        let (pattern, table) = (self.section.table_pattern.as_ref()?, self.table.display());
+        let (pattern, table) = (self.section.table_pattern()?, self.table.display());
         let missing = |message: String| RecordError::new(Reason::MissingTable, message);
         let unusable = |why: Explanation| RecordError::explained(Reason::UnusableTable, why);
 
-        let error = match &self.section.obstacle {
+        let error = match self.obstacle() {
             None if !self.is_stand_in() => missing(describe_missing_table(&table, Some(NEEDS_SCHEMA))),
             None => match self.named_table(input)? {
                 Ok(name) => missing(format!("table {} is not one that the sink has written", name.display())),
@@ -219,13 +215,13 @@ impl<'i, T: Table> RoutedValue<'i, '_, T> {
         let (topic, missed) = (self.topic, self.misses.iter().map(|miss| miss.section));
         let mappings =
             self.matched.iter().copied().chain(missed).filter_map(|at| topic.sections[at].mapping());
-        mappings.filter(|mapping| mapping.absent.is_some() && mapping.section.table_pattern.is_some())
+        mappings.filter(|mapping| !mapping.is_open() && mapping.section.table_pattern().is_some())
     }
 
     /// Returns the tables that this value names and that are not open, each with the index of its pattern.
     pub(crate) fn unopened_tables(&self) -> impl Iterator<Item = (usize, TableName)> {
         self.without_open_table().filter_map(|mapping| {
-            Some((mapping.section.table_pattern.as_ref()?.index, mapping.named_table(self.tested)?.ok()?))
+            Some((mapping.section.table_pattern()?.index, mapping.named_table(self.tested)?.ok()?))
         })
     }
 
@@ -237,9 +233,10 @@ impl<'i, T: Table> RoutedValue<'i, '_, T> {
             return Ok(());
         }
 
-        let is_unknown = |mapping: &&Mapping<T>| match &mapping.section.obstacle {
-            None => mapping.is_stand_in() && matches!(mapping.named_table(self.tested), Some(Ok(_))),
-            Some(obstacle) => !matches!(obstacle, TableObstacle::Missing(_)),
+        let is_unknown = |mapping: &&Mapping<T>| match &mapping.state {
+            TableState::Open | TableState::ToBeCreated(_) => false,
+            TableState::StandIn(_) => matches!(mapping.named_table(self.tested), Some(Ok(_))),
+            TableState::Blocked(_, obstacle) => !matches!(obstacle, TableObstacle::Missing(_)),
         };
         let unknown = self.without_open_table().find(is_unknown);
         unknown.and_then(|mapping| mapping.without_named_table(self.tested)).map_or(Ok(()), Err)

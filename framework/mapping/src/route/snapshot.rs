@@ -94,7 +94,7 @@ impl<T: Table> RowStep<'_, '_, T> {
         let is_routed = self.input.key.as_ref().is_ok_and(|key| key.has_field(SOURCE_TABLE));
         let source_table = self.metadata(&["source", "table"], &["__table", "__source_table"]);
 
-        (is_routed || section.table_pattern.is_some() || !section.when.is_empty())
+        (is_routed || section.table_pattern().is_some() || !section.when.is_empty())
             && source_table.is_none_or(|table| self.input.record.topic().rsplit('.').next() != Some(table))
     }
 

@@ -34,7 +34,7 @@ impl<T: Table> Mapping<T> {
         self.applies_delete_events()
             && self.ignores_tombstones()
             && !self.section.events.skips_tombstones()
-            && (self.absent.is_none() || (self.is_stand_in() && self.section.names_table_by_value()))
+            && (self.is_open() || (self.is_stand_in() && self.section.names_table_by_value()))
             && self.section.when.may_take_delete_events()
     }
 }

@@ -138,7 +138,7 @@ pub(crate) struct TopicRoutes<T> {
 impl<T: Table> TopicRoutes<T> {
     pub(crate) fn new(sections: Vec<TableRoute<T>>, targets: Vec<usize>) -> Self {
         let is_configured =
-            |index: &usize| sections[*index].mapping().is_none_or(|one| one.section.named_table.is_none());
+            |index: &usize| sections[*index].mapping().is_none_or(|one| one.section.named_table().is_none());
         let mut topic = Self {
             configured: (0..sections.len()).filter(is_configured).collect(),
             patterns: PatternRoutes::all(&sections),

@@ -49,9 +49,7 @@ impl<'b, T: Table> RecordReader<'_, 'b, T> {
         let routed = self.router.route_to_open_tables(record, &mut |step| {
             let found = match step.action {
                 RowAction::Nothing => Vec::from_iter(step.check_unread_fields(&[]).err().map(|bad| *bad)),
-                _ if step.mapping.absent.is_some() => {
-                    Vec::from_iter(step.without_table().err().map(|bad| *bad))
-                }
+                _ if !step.mapping.is_open() => Vec::from_iter(step.without_table().err().map(|bad| *bad)),
                 _ => self.builders[step.section]
                     .get_or_insert_with(|| RowBuilder::new(step.mapping, self.arena))
                     .errors(step),

@@ -43,7 +43,7 @@ impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
             if step.action == RowAction::Nothing {
                 return step.check_unread_fields(&[]);
             }
-            if step.mapping.absent.is_some() {
+            if !step.mapping.is_open() {
                 return step.without_table();
             }
 

@@ -11,9 +11,9 @@ use oncesink_engine::{Batch, Class, Failure, Reason, SinkError};
 use super::{Database, StoredOffsetRow, TableSink};
 use crate::batch::changes::RecordPosition;
 use crate::config::TruncateAction;
-use crate::config::table_pattern::TableObstacle;
 use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
+use crate::map::table_state::TableObstacle;
 use crate::table::column::Table;
 
 /// Returns the offset rows of all consumer groups. Each member of a table pattern gets a further row, which
@@ -88,7 +88,7 @@ impl<D: Database, C> TableSink<D, C> {
         topic: &str,
         mapping: &Mapping<D::Table>,
     ) -> Result<bool, SinkError> {
-        if !(mapping.doubles() || mapping.may_double()) || mapping.absent.is_some() {
+        if !(mapping.doubles() || mapping.may_double()) || !mapping.is_open() {
             Ok(false)
         } else if mapping.is_statement() || mapping.mode == Mode::Update {
             // These expect existing rows, so the question is whether any group has already written the topic
@@ -119,7 +119,7 @@ impl<D: Database, C> TableSink<D, C> {
             }
 
             let must_be_empty = mapping.doubles() || mapping.may_double() || may_fire_triggers(mapping);
-            if must_be_empty && mapping.absent.is_none() && D::holds_rows(tx, &mapping.table).await? {
+            if must_be_empty && mapping.is_open() && D::holds_rows(tx, &mapping.table).await? {
                 return Ok(false);
             }
         }
@@ -134,7 +134,7 @@ impl<D: Database, C> TableSink<D, C> {
                 return Ok(false);
             }
 
-            if mapping.absent.is_none() && D::holds_rows(tx, &mapping.table).await? {
+            if mapping.is_open() && D::holds_rows(tx, &mapping.table).await? {
                 return Ok(false);
             }
         }
@@ -188,7 +188,7 @@ impl<D: Database, C> TableSink<D, C> {
             batch.parts().iter().map(|part| &*part.topic_partition().topic).collect();
         for topic in topics {
             for mapping in self.mappings.all_of(topic).unwrap_or_default() {
-                if let Some(name) = &mapping.absent
+                if let Some(name) = mapping.unopened_table()
                     && D::vacancy(tx, name).await?.is_none()
                 {
                     return Err(Failure::new(
@@ -200,10 +200,10 @@ impl<D: Database, C> TableSink<D, C> {
             }
 
             let is_missing = |mapping: &&Mapping<D::Table>| {
-                matches!(mapping.section.obstacle, None | Some(TableObstacle::Missing(_)))
+                matches!(mapping.obstacle(), None | Some(TableObstacle::Missing(_)))
             };
             let missing = self.mappings.unusable_mappings(topic).filter(is_missing);
-            let names = Vec::from_iter(missing.filter_map(|mapping| mapping.section.named_table.clone()));
+            let names = Vec::from_iter(missing.filter_map(|mapping| mapping.section.named_table().cloned()));
             if !names.is_empty() && D::find_tables(tx, &names).await?.iter().any(|found| found.exists) {
                 return Err(Failure::new(Class::StaleCatalog, "a missing table exists now").into());
             }

@@ -48,7 +48,7 @@ impl<D: Database, C> TableSink<D, C> {
         mapping: &Mapping<D::Table>,
     ) -> Result<(), SinkError> {
         let deletes_old_rows = mapping.follows_changed_keys() && mapping.section.soft.is_none();
-        if !deletes_old_rows || mapping.absent.is_some() {
+        if !deletes_old_rows || !mapping.is_open() {
             return Ok(());
         }
 

@@ -24,7 +24,7 @@ impl<D: Database, C> TableSink<D, C> {
         let mut by_table = BTreeMap::<String, TableKeys>::new();
         let mappings = self.mappings.all_of(topic).unwrap_or_default();
 
-        for mapping in mappings.iter().filter(|mapping| !mapping.key.is_empty() || mapping.absent.is_some()) {
+        for mapping in mappings.iter().filter(|mapping| !mapping.key.is_empty() || !mapping.is_open()) {
             let keys = by_table.entry(mapping.table.display()).or_default();
             keys.table = mapping.table.display();
             if mapping.infers_key {
@@ -47,10 +47,7 @@ impl<D: Database, C> TableSink<D, C> {
     ) -> Result<BTreeSet<String>, SinkError> {
         let mut filled = BTreeSet::new();
         for mapping in self.mappings.all_of(topic).unwrap_or_default() {
-            if !mapping.key.is_empty()
-                && mapping.absent.is_none()
-                && D::holds_rows(tx, &mapping.table).await?
-            {
+            if !mapping.key.is_empty() && mapping.is_open() && D::holds_rows(tx, &mapping.table).await? {
                 filled.insert(mapping.table.display());
             }
         }
@@ -66,7 +63,7 @@ impl<D: Database, C> TableSink<D, C> {
         let mappings = self.mappings.all_of(topic).unwrap_or_default();
 
         // A table of a pattern is checked when it is opened.
-        for mapping in mappings.iter().filter(|mapping| mapping.section.table_pattern.is_none()) {
+        for mapping in mappings.iter().filter(|mapping| mapping.section.table_pattern().is_none()) {
             let is_fresh = mapping.infers_key && self.tables.is_fresh(mapping.real_table());
             mapping.check_key(topic, recorded, &mappings, is_fresh)?;
         }

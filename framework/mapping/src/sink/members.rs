@@ -14,9 +14,10 @@ use oncesink_engine::{Class, Diagnostic, Failure, SinkError};
 
 use super::{Database, FoundTable, TableSink};
 use crate::config::TableMappingSection;
-use crate::config::table_pattern::TableObstacle;
+use crate::config::table_pattern::TableChoice;
 use crate::config::template::TableName;
 use crate::map::mapping::Mapping;
+use crate::map::table_state::TableObstacle;
 use crate::route::patterns::{describe_dropped_table, forbidden_table};
 use crate::route::topic::TableRoute;
 use crate::table::column::Table;
@@ -74,8 +75,7 @@ impl<D: Database, C> TableSink<D, C> {
                 None => request.uncreated.get(&table).map(|why| TableObstacle::Missing(Some(why.clone()))),
             };
 
-            let section = TableMappingSection { obstacle, ..section };
-            let route = D::TABLE_FACTORY.map_absent_table(section, found.name);
+            let route = D::TABLE_FACTORY.map_unopened_table(section, found.name, obstacle);
             added.push((topic.clone(), route.map_err(Failure::configuration)?));
         }
 
@@ -112,7 +112,7 @@ impl<D: Database, C> TableSink<D, C> {
     /// use.
     pub(super) fn names_for(&self, topic: &str, table: &str) -> impl Iterator<Item = NamedTable> {
         self.mappings.stand_ins(topic).filter_map(move |stand_in| {
-            let pattern = stand_in.section.table_pattern.as_ref()?;
+            let pattern = stand_in.section.table_pattern()?;
             let has_schema = stand_in.table.display() != pattern.text().table;
 
             let TableName { schema, table } = pattern.name_of(table, has_schema)?;
@@ -122,7 +122,7 @@ impl<D: Database, C> TableSink<D, C> {
 
     /// Returns what a table is if no record may name it. An unqualified name has only now got its schema.
     fn forbidden(&self, section: &TableMappingSection, found: &FoundTable) -> Option<&'static str> {
-        let is_of_other_mapping = section.table_pattern.as_ref().is_some_and(|pattern| {
+        let is_of_other_mapping = section.table_pattern().is_some_and(|pattern| {
             pattern.text().schema.is_some() && pattern.is_name_of_other_mapping(&found.name)
         });
         let is_fixed = self.tables.has(&found.name.display());
@@ -208,7 +208,7 @@ impl<D: Database, C> TableSink<D, C> {
         let open = BTreeSet::from_iter(self.members(topic));
         let warning = |mapping: &Mapping<D::Table>| {
             let table = mapping.table.display();
-            let message = match mapping.section.obstacle.as_ref().filter(|_| !open.contains(&table))? {
+            let message = match mapping.obstacle().filter(|_| !open.contains(&table))? {
                 TableObstacle::Dropped => describe_dropped_table(&table, topic).into(),
                 TableObstacle::Unsuitable(why) => {
                     why.clone().context("its records wait, because it cannot be written")
@@ -224,13 +224,13 @@ impl<D: Database, C> TableSink<D, C> {
     /// Returns the tables that are open for the patterns of a topic.
     #[doc(hidden)]
     pub fn members(&self, topic: &str) -> Vec<String> {
-        let open = self.mappings.named_mappings(topic).filter(|mapping| mapping.absent.is_none());
+        let open = self.mappings.named_mappings(topic).filter(|mapping| mapping.is_open());
         open.map(|mapping| mapping.table.display()).collect()
     }
 
     /// Returns whether a table of a topic's patterns exists, but could not be examined.
     pub(super) fn has_unsuitable_table(&self, topic: &str) -> bool {
-        let mut obstacles = self.mappings.unusable_mappings(topic).map(|mapping| &mapping.section.obstacle);
+        let mut obstacles = self.mappings.unusable_mappings(topic).map(Mapping::obstacle);
         obstacles.any(|obstacle| matches!(obstacle, Some(TableObstacle::Unsuitable(_))))
     }
 
@@ -242,7 +242,7 @@ impl<D: Database, C> TableSink<D, C> {
     ) -> Result<Result<TableRoute<D::Table>, String>, SinkError> {
         let unqualified = TableName { schema: None, table: "${}".to_owned() };
         let default_schema = D::vacancy(tx, &unqualified).await?.and_then(|name| name.schema);
-        if let Some(pattern) = &mut section.table_pattern {
+        if let TableChoice::Pattern(pattern) = &mut section.table_choice {
             Arc::make_mut(pattern).default_schema.clone_from(&default_schema);
         }
 

@@ -48,7 +48,7 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                     sections.push(TableRoute::Skip(section.when));
                     continue;
                 }
-                if let Some(text) = section.table_pattern.as_ref().map(|pattern| pattern.text()) {
+                if let Some(text) = section.table_pattern().map(|pattern| pattern.text()) {
                     sections.push(Self::open_stand_in(tx, section, text).await?.map_err(wrong)?);
                     continue;
                 }
@@ -79,7 +79,7 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
     }
 
     fn has_tables_of(&self, topic: &str) -> bool {
-        self.mappings.all_of(topic).is_some_and(|all| all.iter().all(|mapping| mapping.absent.is_none()))
+        self.mappings.all_of(topic).is_some_and(|all| all.iter().all(|mapping| mapping.is_open()))
     }
 }
 

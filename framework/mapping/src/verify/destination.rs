@@ -182,7 +182,7 @@ fn last_record_wins<T: Table>(mapping: &Mapping<T>) -> bool {
 }
 
 pub(crate) fn target_table<T: Table>(mapping: &Mapping<T>) -> TargetTable {
-    let sql = mapping.absent.is_none().then(|| mapping.table.sql());
+    let sql = mapping.is_open().then(|| mapping.table.sql());
     let mut table = TargetTable::new(mapping.table.display(), sql, must_start_empty(mapping));
     table.can_duplicate = mapping.doubles() || mapping.may_double();
     table.repeats_triggers = mapping.repeated_triggers().next().is_some();
@@ -200,7 +200,7 @@ impl<T: Table> TopicMappings<T> {
 
     /// Returns the tables of a topic that have not been created yet.
     pub fn absent_tables(&self, topic: &str) -> Vec<&TableName> {
-        self.all_of(topic).into_iter().flatten().filter_map(|mapping| mapping.absent.as_ref()).collect()
+        self.all_of(topic).into_iter().flatten().filter_map(|mapping| mapping.unopened_table()).collect()
     }
 
     pub(crate) fn target_tables(&self, topic: &str) -> Vec<TargetTable> {
@@ -211,7 +211,7 @@ impl<T: Table> TopicMappings<T> {
     pub fn destinations(&self) -> Vec<DestinationTable<T>> {
         let mut by_table: BTreeMap<String, Vec<(&str, &Mapping<T>)>> = BTreeMap::new();
         for (name, topic) in &self.by_topic {
-            for mapping in topic.mappings().filter(|one| !one.is_statement() && one.absent.is_none()) {
+            for mapping in topic.mappings().filter(|one| !one.is_statement() && one.is_open()) {
                 by_table.entry(mapping.table.sql()).or_default().push((name, mapping));
             }
         }

@@ -218,7 +218,7 @@ impl<T: Table> TopicMappings<T> {
                 {
                     found.rejection = found.rejection.or(Some(bad.code()));
                 }
-                if step.action == RowAction::Nothing || step.mapping.absent.is_some() {
+                if step.action == RowAction::Nothing || !step.mapping.is_open() {
                     found.has_unknown_fields |= step.check_unread_fields(&[]).is_err();
                     return Ok(());
                 }

@@ -140,8 +140,7 @@ impl<'m, T: Table> TargetStage<'m, T> {
         // Each event of a route is a removal for the other routes, which must not cost a stage.
         let is_later_target = overtaken == Overtaken::LaterTarget && step.kind != StepKind::Removal;
         // The tables of a pattern are in the order of their names, which says nothing about parents.
-        let pattern =
-            |mapping: &Mapping<T>| mapping.section.table_pattern.as_ref().map(|pattern| pattern.index);
+        let pattern = |mapping: &Mapping<T>| mapping.section.table_pattern().map(|pattern| pattern.index);
         let is_later_target =
             is_later_target && (pattern(mapping).is_none() || pattern(mapping) != pattern(pass.mapping));
         let may_be_child = || is_later_target || pass.mapping.table.behaviour().may_refer_to(&*mapping.table);

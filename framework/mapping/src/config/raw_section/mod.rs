@@ -18,6 +18,7 @@ use super::{
 };
 use crate::config::naming::FieldNaming;
 use crate::config::router::RegexRouter;
+use crate::config::table_pattern::TableChoice;
 use crate::convert::options::{EpochUnitOption, JdbcSink};
 use crate::decode::csv::{CsvFormat, CsvHeaderPolicy};
 use crate::decode::text::TextFormat;
@@ -291,9 +292,7 @@ impl TryFrom<RawSection> for TableMappingSection {
         let section = Self {
             index: 0,
             table: written.table,
-            table_pattern: None,
-            named_table: None,
-            obstacle: None,
+            table_choice: TableChoice::Fixed,
             mode,
             key: written.key,
             key_from: written.key_from,

@@ -74,7 +74,7 @@ fn other_takers<'s, T: Table>(step: &RowStep<'s, '_, T>) -> Vec<(usize, &'s Mapp
     let (own, topic) = (step.mapping, step.input.topic);
     let stops = |other: &Mapping<T>| {
         !other.checks_nested_fields
-            && other.absent.is_none()
+            && other.is_open()
             && !other.stores_whole_value()
             && !other.stores_whole_row(false)
     };

@@ -127,7 +127,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
         let input = self.step.input;
         let stores_value = |mapping: &Mapping<T>| mapping.stores_whole_value() && input.has_rows_for(mapping);
 
-        input.mappings().any(|(_, mapping)| mapping.absent.is_some() || stores_value(mapping))
+        input.mappings().any(|(_, mapping)| !mapping.is_open() || stores_value(mapping))
             || (self.is_in_row && self.owners().any(|(_, owner)| owner.stores_whole_row(false)))
     }
 

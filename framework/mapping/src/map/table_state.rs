@@ -1,0 +1,67 @@
+//! [`TableState`], which says whether a table mapping can write its table, and why not.
+
+use oncesink_engine::internal::Explanation;
+
+use super::mapping::Mapping;
+use crate::config::template::TableName;
+
+/// What is known about the table of a mapping. Unless it is open, the mapping has a placeholder without
+/// columns, and selects its records but writes nothing.
+#[derive(Debug)]
+pub(crate) enum TableState {
+    /// Its definition has been read.
+    Open,
+    /// The mapping stands for all tables of a pattern that have not been looked up. The name has placeholders.
+    StandIn(TableName),
+    /// It does not exist, and nothing is known to keep it from being created.
+    ToBeCreated(TableName),
+    /// A record has named it, but it cannot be opened or created.
+    Blocked(TableName, TableObstacle),
+}
+
+/// Why a table that a record names is not open.
+#[derive(Debug)]
+pub(crate) enum TableObstacle {
+    /// It has never been a member, and does not exist. The text says why the sink has not created it.
+    Missing(Option<String>),
+    /// It has never been a member, and the account cannot know whether it has rows that a record deletes.
+    Hidden,
+    /// It is a member, and no longer exists.
+    Dropped,
+    /// It exists, but cannot be written until this problem is solved.
+    Unsuitable(Explanation),
+    /// No record may name it. The text says what it is, as in `is a partition`.
+    Forbidden(&'static str),
+}
+
+impl<T> Mapping<T> {
+    #[inline]
+    pub(crate) fn is_open(&self) -> bool {
+        matches!(self.state, TableState::Open)
+    }
+
+    pub(crate) fn is_stand_in(&self) -> bool {
+        matches!(self.state, TableState::StandIn(_))
+    }
+
+    pub(crate) fn is_to_be_created(&self) -> bool {
+        matches!(self.state, TableState::ToBeCreated(_))
+    }
+
+    /// Returns the name of the table, unless that is open.
+    pub(crate) fn unopened_table(&self) -> Option<&TableName> {
+        match &self.state {
+            TableState::Open => None,
+            TableState::StandIn(name) | TableState::ToBeCreated(name) | TableState::Blocked(name, _) => {
+                Some(name)
+            }
+        }
+    }
+
+    pub(crate) fn obstacle(&self) -> Option<&TableObstacle> {
+        match &self.state {
+            TableState::Blocked(_, obstacle) => Some(obstacle),
+            _ => None,
+        }
+    }
+}
