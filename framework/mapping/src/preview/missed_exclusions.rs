@@ -15,9 +15,7 @@ use crate::config::naming::lower_case;
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
 use crate::dialect::capability::Class;
-use crate::map::mapping::{Mapping, UnknownFieldPolicy};
-use crate::map::projection::Coverage;
-use crate::map::source::ColumnSource;
+use crate::map::mapping::Mapping;
 use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
@@ -42,7 +40,7 @@ pub(super) fn is_possible<T: Table>(mapping: &Mapping<T>) -> bool {
         })
     };
 
-    let stores_any = stores_new_fields(mapping) || section.flatten.is_some() || !mapping.cuts.is_empty();
+    let stores_any = mapping.stores_new_fields() || section.flatten.is_some() || !mapping.cuts.is_empty();
     doubtful_entries(mapping).any(|entry| stores_any || may_store(entry))
 }
 
@@ -54,13 +52,6 @@ fn doubtful_entries<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = &Str
         index.is_some_and(|index| is_numbered(&*mapping.table, index))
     };
     mapping.section.excluded.bare_entries().filter(move |entry| !is_generated(entry))
-}
-
-/// Returns whether a field that has no column is collected, or gets one.
-fn stores_new_fields<T: Table>(mapping: &Mapping<T>) -> bool {
-    matches!(mapping.unknown, UnknownFieldPolicy::Column(_))
-        || mapping.section.adds_columns
-        || !mapping.is_open()
 }
 
 /// Returns a decision for each entry that misses its field.
@@ -186,7 +177,10 @@ impl<T: Table> Search<'_, '_, T> {
         for nth in 0..self.entries.len() {
             let entry = &self.entries[nth];
             let is_open = !entry.has_matched && entry.missed.len() < names::SHOWN;
-            if is_open && entry.is_end_of(&self.path, mapping) && self.is_stored(&entry.entry) {
+            if is_open
+                && entry.is_end_of(&self.path, mapping)
+                && self.step.stores_unnamed_field(root, &self.path, &entry.entry)
+            {
                 let (path, missed) = (self.field_path(), &mut self.entries[nth].missed);
                 missed.extend((!missed.contains(&path)).then_some(path));
             }
@@ -207,43 +201,5 @@ impl<T: Table> Search<'_, '_, T> {
             Some(in_row) => Root::Row.field_path(in_row.to_vec()).to_string(),
             None => self.root.field_path(path.clone()).to_string(),
         }
-    }
-
-    /// Returns whether the current field is stored, although no field path names it.
-    fn is_stored(&self, entry: &str) -> bool {
-        let (step, mapping, path) = (self.step, self.step.mapping, &self.path);
-        if mapping.stores_within(self.root, path, entry) {
-            return true;
-        }
-        if self.root == Root::Value {
-            let is_outer = mapping
-                .section
-                .rows
-                .as_ref()
-                .and_then(|rows| rows.first())
-                .is_some_and(|rows| *rows != path[0]);
-            return is_outer && step.collects_outer_field(&path[0]);
-        }
-
-        let is_new =
-            mapping.coverage_in_row(path) == Coverage::None && !step.is_field_used_elsewhere(&path[0]);
-        (is_new && stores_new_fields(mapping)) || self.fills_column_by_name()
-    }
-
-    fn fills_column_by_name(&self) -> bool {
-        let mapping = self.step.mapping;
-        let name = match (&mapping.section.flatten, self.path.as_slice()) {
-            _ if mapping.is_statement() => return false,
-            (Some(separator), path) => path.join(separator),
-            (None, [name]) => name.to_string(),
-            _ => return false,
-        };
-
-        let source = mapping.slot_for(&name).map(ColumnSource::Field);
-        mapping.table.columns().iter().zip(&mapping.sources).enumerate().any(|(index, (column, own))| {
-            let has_path =
-                mapping.section.columns.get(&column.name).is_some_and(|entry| entry.value.has_source());
-            source.is_some() && *own == source && !has_path && !mapping.key.contains(&index)
-        })
     }
 }

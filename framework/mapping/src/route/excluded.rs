@@ -45,33 +45,12 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
 
     /// Notes a doubt if an entry cuts both a field of the row and a stored field outside the rows.
     #[inline(never)]
-    pub(crate) fn note_twofold_exclusion(&self, TwofoldEntry { entry, in_row, outside }: &TwofoldEntry) {
-        let mapping = self.mapping;
-        let Some((value, row)) = self.input.value.zip(self.row()) else { return };
-        let rows = mapping.section.rows.as_ref().and_then(|rows| rows.first());
-
-        let in_value = |path: &[Cow<'_, str>]| outside.at(Root::Value, path);
-        let fields = value.object().into_iter().flat_map(|object| object.fields());
-        let cuts_outer_field =
-            fields.filter(|(name, _)| rows.is_none_or(|rows| rows != *name)).any(|(name, field)| {
-                let is_stored = |path: &[Cow<'_, str>]| {
-                    mapping.stores_within(Root::Value, path, entry) || self.collects_outer_field(name)
-                };
-                match in_value(std::slice::from_ref(name)) {
-                    Exclusion { is_excluded: true, .. } => is_stored(std::slice::from_ref(name)),
-                    Exclusion { is_above: true, .. } => {
-                        Cutter::new(vec![name.clone()], &in_value).finds_any(value.arena().json(field.value))
-                            && is_stored(&Vec::from_iter(entry.split('.').map(Cow::from)))
-                    }
-                    _ => false,
-                }
-            });
-        if !cuts_outer_field
-            || !Cutter::new(Vec::new(), &|path| in_row.at(Root::Row, path)).finds_any(row.raw)
-        {
+    pub(crate) fn note_twofold_exclusion(&self, twofold: &TwofoldEntry) {
+        if !self.cuts_outside_rows(twofold) || !self.cuts_in_row(twofold) {
             return;
         }
 
+        let (mapping, entry) = (self.mapping, &twofold.entry);
         let [of_row, of_value] = [Root::Row, Root::Value].map(|root| with_root(root, entry));
         let line = |others: &[String]| mapping.section.excluded.line_replacing(entry, others);
         let why = format!(
@@ -82,6 +61,40 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
             line(&[of_row, of_value])
         );
         self.doubt(Decision::TwofoldExclusion, &why);
+    }
+
+    fn cuts_in_row(&self, twofold: &TwofoldEntry) -> bool {
+        let exclusion = |path: &[Cow<'_, str>]| twofold.in_row.at(Root::Row, path);
+        self.row().is_some_and(|row| Cutter::new(Vec::new(), &exclusion).finds_any(row.raw))
+    }
+
+    /// Returns whether an entry cuts a field that lies outside the rows, and that would otherwise be stored.
+    fn cuts_outside_rows(&self, TwofoldEntry { entry, outside, .. }: &TwofoldEntry) -> bool {
+        let Some(value) = self.input.value else { return false };
+        let field_of_rows = self.mapping.section.rows.as_ref().and_then(|rows| rows.first());
+        let exclusion = |path: &[Cow<'_, str>]| outside.at(Root::Value, path);
+
+        for (name, field) in value.object().into_iter().flat_map(|object| object.fields()) {
+            if field_of_rows.is_some_and(|rows| rows == name) {
+                continue;
+            }
+
+            let Exclusion { is_excluded, is_above, .. } = exclusion(std::slice::from_ref(name));
+            let cut_path = if is_excluded {
+                vec![name.clone()]
+            } else if is_above
+                && Cutter::new(vec![name.clone()], &exclusion).finds_any(value.arena().json(field.value))
+            {
+                Vec::from_iter(entry.split('.').map(Cow::from))
+            } else {
+                continue;
+            };
+
+            if self.mapping.stores_within(Root::Value, &cut_path, entry) || self.collects_outer_field(name) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Removes the excluded fields from the unmapped fields of the row or of the value.

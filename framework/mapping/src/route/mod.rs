@@ -17,6 +17,7 @@ mod removals;
 pub(crate) mod router;
 pub(crate) mod snapshot;
 pub(crate) mod step;
+mod stored_fields;
 mod tested_fields;
 pub(crate) mod tombstones;
 pub(crate) mod topic;

@@ -7,7 +7,8 @@
 //! partition's first offset row reads them.
 //!
 //! The offset ranges of `resume --dead-letter` are events for the same reason, and are read after every
-//! claim. They reach a sink through `SinkTask`, because the public `Store` trait must stay compatible.
+//! claim. They reach a sink through `SinkTask::controlled_through`, because only an `OperableStore` can read
+//! them, and a sink runs on any `Store`.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -22,6 +22,7 @@ mod schema_wait;
 pub(crate) mod state;
 mod tables;
 mod transaction;
+mod warning_log;
 
 pub use attempt::{ConfigSource, EndedAttempt, SinkConnection, WriteAttempt};
 #[cfg(test)]

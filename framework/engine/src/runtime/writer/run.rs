@@ -70,6 +70,7 @@ use crate::runtime::writer::retry_waits::RetryWaits;
 use crate::runtime::writer::schema_wait::{SchemaWait, SchemaWaitStatus};
 use crate::runtime::writer::state::{GiveUpReason, WriterEffect, WriterEvent, WriterReport, WriterState};
 use crate::runtime::writer::transaction::TransactionOutcome;
+use crate::runtime::writer::warning_log::WarningLog;
 use crate::util::back_off::back_off;
 
 /// The maximum number of items that the writer polls before it attends to anything else.
@@ -103,6 +104,7 @@ pub(crate) struct WriterSettings {
     pub(crate) bad_records_max: Option<BadRecordsMax>,
     /// The log of bad records, which all writers of the sink share.
     pub(crate) bad_record_log: Arc<BadRecordLog>,
+    pub(crate) warning_log: Arc<WarningLog>,
     /// The fields without a column that are to be stored as events.
     pub(crate) new_fields: Arc<NewFieldQueue>,
     /// How long the records have waited for which a handler has asked for a retry.

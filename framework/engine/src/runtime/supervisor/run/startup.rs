@@ -227,6 +227,7 @@ impl SessionInputs<'_> {
             inbox: settings.dedupe.as_ref().map(|dedupe| writer::DedupeState::new(dedupe, &settings.group)),
             swaps: Arc::clone(&self.checked.swaps),
             bad_record_log: Arc::default(),
+            warning_log: Arc::default(),
             new_fields: Arc::default(),
             retry_waits: Arc::clone(&self.live.retry_waits),
             after_commit: Arc::new(AfterCommitQueue::new(&settings.name, settings.timeout)),

@@ -110,7 +110,7 @@ impl WriterLoop {
             let mut duplicates = part.duplicate_records();
             if let Some(text) = duplicates.find_map(|record| DedupeOptions::null_duplicate_warning(&record)) {
                 let warning = Diagnostic::warning("null_duplicate", text).about("dedupe");
-                self.settings.bad_record_log.remark(&part.topic_partition().topic, &warning);
+                self.settings.warning_log.log_once(&part.topic_partition().topic, &warning);
             }
         }
     }
@@ -123,7 +123,7 @@ impl WriterLoop {
             let duplicates = Vec::from_iter(part.duplicate_records().take(SAMPLE_MAX));
             if let Some(text) = inbox.dedupe.null_id_warning(&written, &duplicates) {
                 let warning = Diagnostic::warning("null_id", text).about("dedupe");
-                self.settings.bad_record_log.remark(&part.topic_partition().topic, &warning);
+                self.settings.warning_log.log_once(&part.topic_partition().topic, &warning);
             }
         }
     }
@@ -132,7 +132,7 @@ impl WriterLoop {
     /// fields. Such fields do not make a record bad, so they would otherwise go unnoticed.
     fn report_fields(&self, batch: &Batch) {
         let Some(opened) = &self.sink else { return };
-        let log = &self.settings.bad_record_log;
+        let log = &self.settings.warning_log;
         if !log.is_sample_due(batch.len() >= SAMPLE_MIN, Instant::now()) {
             return;
         }
@@ -154,7 +154,7 @@ impl WriterLoop {
             field_report.left_out.retain(|field| log.is_new_field(topic, field));
             for diagnostic in field_report.about_sample() {
                 if diagnostic.shown == Shown::Always || records.len() >= SAMPLE_MIN {
-                    log.remark(topic, &diagnostic);
+                    log.log_once(topic, &diagnostic);
                 }
             }
         }
