@@ -21,35 +21,23 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// Compares the dead letters with the later records that were written, up to the stored offset.
     pub(super) async fn check_order(
         &self,
-        pass: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay<K>,
         letters: &[ListedLetter],
     ) -> Result<(), Failure> {
-        let filter = ReadPasses::filter(&self.settings.group, &pass.place);
-        pass.passes = ReadPasses::new(&self.timed(self.letters.read_events(&filter)).await?);
+        let filter = ReadPasses::filter(&self.settings.group, &attempt.place);
+        attempt.sink_passes = ReadPasses::new(&self.timed(self.letters.read_events(&filter)).await?);
+        attempt.order = self.order_expecting(attempt, letters).await?;
+        let Some(first) = attempt.order.first_offset() else { return Ok(()) };
 
-        let replaced_at = if self.letters.records_replaced_logs() {
-            pass.passes.replaced_at
-        } else {
-            pass.history.resets.iter().map(|(at, _)| *at).max()
-        };
-        let of_earlier_log = letters.iter().filter(|letter| Some(letter.last_seen) <= replaced_at);
-        pass.order =
-            ReplayOrder::new(of_earlier_log.map(|letter| letter.offset).collect(), self.permissions.force);
+        // A dead letter can be superseded by another one, or by a record in the log.
+        self.read_replayed_letters(attempt, first).await?;
+        self.open_log(attempt, letters, first).await?;
+        self.read_log(attempt, attempt.history.offset).await?;
 
-        for offsets in self.batches(letters) {
-            let part = self.records(&pass.place, &offsets).await?;
-            for (letter, touches) in part.records().zip(self.letter_touches(&pass.sink, &part).await?) {
-                pass.order.expect(&letter, &touches);
-            }
-        }
+        // This comes last, because a superseded dead letter holds back no other.
+        self.find_bad_letters(attempt, letters).await?;
 
-        let Some(first) = pass.order.first_offset() else { return Ok(()) };
-        self.read_replayed_letters(pass, first).await?;
-        self.open_log(pass, letters, first).await?;
-        self.read_log(pass, pass.history.offset).await?;
-        self.find_bad_letters(pass, letters).await?;
-
-        if let (place, letters @ 1..) = (&pass.place, pass.order.unconfirmed().count()) {
+        if let (place, letters @ 1..) = (&attempt.place, attempt.order.unconfirmed().count()) {
             log_partition!(
                 warn,
                 place,
@@ -60,17 +48,45 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         Ok(())
     }
 
+    /// Returns an order that knows the rows of these dead letters, and no later record yet.
+    async fn order_expecting(
+        &self,
+        attempt: &mut PartitionReplay<K>,
+        letters: &[ListedLetter],
+    ) -> Result<ReplayOrder, Failure> {
+        let replaced_at = if self.letters.records_replaced_logs() {
+            attempt.sink_passes.replaced_at
+        } else {
+            attempt.history.resets.iter().map(|(at, _)| *at).max()
+        };
+        let of_earlier_log = letters.iter().filter(|letter| Some(letter.last_seen) <= replaced_at);
+        let mut order =
+            ReplayOrder::new(of_earlier_log.map(|letter| letter.offset).collect(), self.permissions.force);
+
+        for offsets in self.batches(letters) {
+            let part = self.records(&attempt.place, &offsets).await?;
+            for (letter, touches) in part.records().zip(self.letter_touches(&attempt.sink, &part).await?) {
+                order.expect(&letter, &touches);
+            }
+        }
+        Ok(order)
+    }
+
     /// Records which dead letters are superseded by others that were replayed. A replay has written the
     /// stored content, which may differ from the log or be gone from it.
-    async fn read_replayed_letters(&self, pass: &mut PartitionReplay<K>, from: i64) -> Result<(), Failure> {
+    async fn read_replayed_letters(
+        &self,
+        attempt: &mut PartitionReplay<K>,
+        from: i64,
+    ) -> Result<(), Failure> {
         let filter = DeadLetterFilter { status: Some(REPLAYED.to_owned()), ..DeadLetterFilter::default() };
-        let mut replayed = self.list(&filter, &pass.place, Interval { from, ..EVERY_OFFSET }).await?;
-        replayed.retain(|letter| !pass.history.went_back_before(letter));
+        let mut replayed = self.list(&filter, &attempt.place, Interval { from, ..EVERY_OFFSET }).await?;
+        replayed.retain(|letter| !attempt.history.went_back_before(letter));
 
         for offsets in self.batches(&replayed) {
-            let part = self.records(&pass.place, &offsets).await?;
-            for (letter, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
-                pass.order.note_record(&letter, &touches, Written::Yes);
+            let part = self.records(&attempt.place, &offsets).await?;
+            for (letter, touches) in part.records().zip(self.touches(&attempt.sink, &part).await?) {
+                attempt.order.note_record(&letter, &touches, Written::Yes);
             }
         }
         Ok(())
@@ -80,67 +96,74 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// notes which of the dead letters need all of its later records.
     async fn open_log(
         &self,
-        pass: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay<K>,
         letters: &[ListedLetter],
         first: i64,
     ) -> Result<(), Failure> {
-        let log = match &mut pass.log {
+        let log = match &mut attempt.log {
             Some(log) => log,
-            None => pass.log.insert(ReplayLog::new(self.settings, &pass.place, self.schemas.is_glue())?),
+            None => {
+                attempt.log.insert(ReplayLog::new(self.settings, &attempt.place, self.schemas.is_glue())?)
+            }
         };
-        pass.read_until = log.open(&pass.place, &pass.history).await?.map(|start| first.max(start));
-        if pass.read_until.is_none()
+        attempt.read_until = log.open(&attempt.place, &attempt.history).await?.map(|start| first.max(start));
+        if attempt.read_until.is_none()
             || !K::PROVENANCE.is_built_in()
-            || !log.is_compacted(&pass.place.topic).await?
+            || !log.is_compacted(&attempt.place.topic).await?
         {
             return Ok(());
         }
 
         for offsets in self.batches(letters) {
-            let part = self.records(&pass.place, &offsets).await?;
+            let part = self.records(&attempt.place, &offsets).await?;
             let answers =
-                self.ask(&part, |letter| pass.sink.built_in().has_row_key_only_in_value(letter)).await?;
+                self.ask(&part, |letter| attempt.sink.built_in().has_row_key_only_in_value(letter)).await?;
             for (letter, _) in part.records().zip(answers).filter(|(_, is_only_in_value)| *is_only_in_value) {
-                pass.order.expect_whole_log(letter.offset());
+                attempt.order.expect_whole_log(letter.offset());
             }
         }
         Ok(())
     }
 
     /// Reads the log up to the stored offset `to`, and records which dead letters are superseded.
-    pub(super) async fn read_log(&self, pass: &mut PartitionReplay<K>, to: i64) -> Result<(), Failure> {
-        let (Some(log), Some(from)) = (&mut pass.log, pass.read_until.filter(|from| *from < to)) else {
+    pub(super) async fn read_log(&self, attempt: &mut PartitionReplay<K>, to: i64) -> Result<(), Failure> {
+        let (Some(log), Some(from)) = (&mut attempt.log, attempt.read_until.filter(|from| *from < to)) else {
             return Ok(());
         };
         let mut within = Interval { from, to };
-        let mut letters = self.list(&DeadLetterFilter::default(), &pass.place, within).await?;
+        let mut letters = self.list(&DeadLetterFilter::default(), &attempt.place, within).await?;
         // After a reset, the record at such an offset was read again, and may even belong to another log.
-        letters.retain(|letter| !pass.history.went_back_before(letter));
+        letters.retain(|letter| !attempt.history.went_back_before(letter));
         let letters: HashSet<i64> = letters.into_iter().map(|letter| letter.offset).collect();
 
         // A missing record matters only if it may have been written.
         let note_gap = |order: &mut ReplayOrder, gap: std::ops::Range<i64>| {
-            let matters =
-                |offset: &i64| !letters.contains(offset) && pass.passes.written(*offset) != Written::No;
+            let matters = |offset: &i64| {
+                !letters.contains(offset) && attempt.sink_passes.written(*offset) != Written::No
+            };
             gap.rev().find(matters).into_iter().for_each(|missing| order.note_missing(missing));
         };
 
         let mut next = from;
         log.reader.begin(from).map_err(read_failure)?;
         while let Some(part) = log.reader.next(&mut within).await.map_err(read_failure)? {
-            for (record, touches) in part.records().zip(self.touches(&pass.sink, &part).await?) {
-                note_gap(&mut pass.order, next..record.offset());
+            for (record, touches) in part.records().zip(self.touches(&attempt.sink, &part).await?) {
+                note_gap(&mut attempt.order, next..record.offset());
                 next = after(record.offset());
 
-                pass.order.note_in_log(&record);
+                attempt.order.note_in_log(&record);
                 if !letters.contains(&record.offset()) {
-                    pass.order.note_record(&record, &touches, pass.passes.written(record.offset()));
+                    attempt.order.note_record(
+                        &record,
+                        &touches,
+                        attempt.sink_passes.written(record.offset()),
+                    );
                 }
             }
         }
 
-        note_gap(&mut pass.order, next..to);
-        pass.read_until = Some(to);
+        note_gap(&mut attempt.order, next..to);
+        attempt.read_until = Some(to);
         Ok(())
     }
 
@@ -149,14 +172,14 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// accepts one that it has rejected, so such a dead letter counts as bad.
     async fn find_bad_letters(
         &self,
-        pass: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay<K>,
         selected: &[ListedLetter],
     ) -> Result<(), Failure> {
         let filter = DeadLetterFilter { status: Some(NEW.to_owned()), ..DeadLetterFilter::default() };
         let before_last = Interval { from: 0, to: selected.last().map_or(0, |last| last.offset) };
-        let mut untried = self.list(&filter, &pass.place, before_last).await?;
-        untried.retain(|letter| match pass.order.obstacle(letter.offset) {
-            _ if pass.history.went_back_before(letter) => false,
+        let mut untried = self.list(&filter, &attempt.place, before_last).await?;
+        untried.retain(|letter| match attempt.order.obstacle(letter.offset) {
+            _ if attempt.history.went_back_before(letter) => false,
             Some(obstacle) => !matches!(obstacle, NotReplayedReason::Superseded(_)),
             None => selected.binary_search_by_key(&letter.offset, |selected| selected.offset).is_err(),
         });
@@ -166,13 +189,15 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let mut bad: HashSet<i64> = needs_write.map(|letter| letter.offset).collect();
 
         for offsets in self.batches(&untried) {
-            let part = self.records(&pass.place, &offsets).await?;
-            pass.bad_letters.begin_batch(part.records().zip(self.letter_touches(&pass.sink, &part).await?));
+            let part = self.records(&attempt.place, &offsets).await?;
+            attempt
+                .bad_letters
+                .begin_batch(part.records().zip(self.letter_touches(&attempt.sink, &part).await?));
 
             if K::PROVENANCE.is_built_in() {
                 let batch = Batch::new(vec![part]);
                 let letters = Vec::from_iter(batch.records());
-                match self.schemas.answer(&letters, || pass.sink.encode(&batch).map(drop)).await? {
+                match self.schemas.answer(&letters, || attempt.sink.encode(&batch).map(drop)).await? {
                     Ok(()) => {}
                     Err(SinkError::Bad(records)) => bad.extend(records.iter().map(|record| record.offset)),
                     // They need a table or a column that only their own replay creates.
@@ -181,7 +206,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             }
 
             for offset in offsets.into_iter().filter(|offset| bad.contains(offset)) {
-                pass.bad_letters.note_bad(offset);
+                attempt.bad_letters.note_bad(offset);
             }
         }
         Ok(())
@@ -191,15 +216,19 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// or has become readable, after its order was checked.
     pub(super) async fn begin_batch(
         &self,
-        pass: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay<K>,
         letters: &Part,
     ) -> Result<(), Failure> {
-        let touches = self.letter_touches(&pass.sink, letters).await?;
-        if letters.records().zip(&touches).any(|(letter, touches)| pass.order.has_changed(&letter, touches)) {
+        let touches = self.letter_touches(&attempt.sink, letters).await?;
+        if letters
+            .records()
+            .zip(&touches)
+            .any(|(letter, touches)| attempt.order.has_changed(&letter, touches))
+        {
             return Err(Failure::new(Class::Transient, "a dead letter has changed during the replay"));
         }
 
-        pass.bad_letters.begin_batch(letters.records().zip(touches));
+        attempt.bad_letters.begin_batch(letters.records().zip(touches));
         Ok(())
     }
 

@@ -149,7 +149,8 @@ pub(super) struct PartitionReplay<K> {
     pub(super) history: OffsetHistory,
     pub(super) order: ReplayOrder,
     pub(super) bad_letters: BadLetters,
-    pub(super) passes: ReadPasses,
+    /// Which records the sink itself has read and written.
+    pub(super) sink_passes: ReadPasses,
     pub(super) log: Option<ReplayLog>,
     /// The offset up to which the log has been read, or `None` if it is not needed or not usable.
     pub(super) read_until: Option<i64>,
@@ -175,7 +176,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let mut failures = 0;
         loop {
             let before = self.report.replayed;
-            let Err(failure) = self.pass(place).await else { return Ok(()) };
+            let Err(failure) = self.replay_once(place).await else { return Ok(()) };
             self.session = None;
             failures = if self.report.replayed > before { 1 } else { failures + 1 };
             if failure.class == Class::Fatal || failures == TRIES {
@@ -186,7 +187,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         }
     }
 
-    async fn pass(&mut self, place: &TopicPartition) -> Result<(), Failure> {
+    async fn replay_once(&mut self, place: &TopicPartition) -> Result<(), Failure> {
         self.settle(place).await?;
         let of_partition = (place.clone(), 0)..=(place.clone(), i64::MAX);
         self.report.left.extract_if(of_partition, |_, _| true).for_each(drop);
@@ -199,7 +200,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             letters.iter().for_each(|letter| self.leave(place, letter.offset, NotReplayedReason::Paused));
             return Ok(());
         }
-        let Some(mut pass) = self.open(place).await? else {
+        let Some(mut attempt) = self.open(place).await? else {
             letters.iter().for_each(|letter| self.leave(place, letter.offset, NotReplayedReason::OtherSink));
             return Ok(());
         };
@@ -207,43 +208,43 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         self.timed(refuse_swapped(&**self.store, &self.settings.group, &place.topic)).await?;
         if !self.permissions.write_again {
             letters.retain(|letter| {
-                let obstacle = duplication_risk(letter, &pass.history);
+                let obstacle = duplication_risk(letter, &attempt.history);
                 obstacle.map(|obstacle| self.leave(place, letter.offset, obstacle)).is_none()
             });
         }
 
         let batches = self.batches(&letters);
         for offsets in &batches {
-            self.open_named_tables(&mut pass, offsets).await?;
-            self.make_tables(&mut pass, offsets).await?;
+            self.open_named_tables(&mut attempt, offsets).await?;
+            self.make_tables(&mut attempt, offsets).await?;
         }
 
         if self.permissions.checks_order() {
-            self.check_order(&mut pass, &letters).await?;
+            self.check_order(&mut attempt, &letters).await?;
         }
         drop(letters);
 
         for offsets in &batches {
-            pass.order.forget_before(offsets[0]);
+            attempt.order.forget_before(offsets[0]);
 
             // Read what the sink has written in the meantime before taking the lock, so that little is left
             // to read under it.
-            if pass.read_until.is_some()
+            if attempt.read_until.is_some()
                 && let Some(now) = self.timed(self.letters.history(place)).await?
             {
-                self.read_log(&mut pass, now.offset).await?;
+                self.read_log(&mut attempt, now.offset).await?;
             }
             // A sink remembers only the missing tables of the records that it was last opened for.
-            self.open_named_tables(&mut pass, offsets).await?;
+            self.open_named_tables(&mut attempt, offsets).await?;
             let contents = self.timed(self.letters.contents(place, offsets)).await?;
             if self.permissions.checks_order() {
-                self.begin_batch(&mut pass, &records(place, &contents)?).await?;
+                self.begin_batch(&mut attempt, &records(place, &contents)?).await?;
             }
-            self.write(&mut pass, contents).await?;
+            self.write(&mut attempt, contents).await?;
             self.publish_progress();
         }
 
-        self.log = pass.log;
+        self.log = attempt.log;
         Ok(())
     }
 
@@ -265,7 +266,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             history,
             order: ReplayOrder::default(),
             bad_letters: BadLetters::default(),
-            passes: ReadPasses::default(),
+            sink_passes: ReadPasses::default(),
             log: self.log.take(),
             read_until: None,
         }))
@@ -297,29 +298,30 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// Opens, creates and records the tables that these dead letters name.
     async fn open_named_tables(
         &mut self,
-        pass: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay<K>,
         offsets: &[i64],
     ) -> Result<(), Failure> {
-        if !pass.sink.built_in().has_table_pattern(&pass.place.topic) {
+        if !attempt.sink.built_in().has_table_pattern(&attempt.place.topic) {
             return Ok(());
         }
 
         let store = self.store;
-        let (tables, part) = (tables::of(&**store)?, self.records(&pass.place, offsets).await?);
+        let (tables, part) = (tables::of(&**store)?, self.records(&attempt.place, offsets).await?);
         let letters = Vec::from_iter(part.records());
         let mut admission =
             TableAdmission::new(AcceptedRows::of(self.settings.into_rows, self.settings.start, None));
 
         loop {
-            let named = self.schemas.answer(&letters, || pass.sink.built_in().named_tables(&letters)).await?;
+            let named =
+                self.schemas.answer(&letters, || attempt.sink.built_in().named_tables(&letters)).await?;
             if named.is_empty() {
                 return Ok(());
             }
 
             let request = self.timed(admission.request(&*tables, named)).await?;
-            pass.sink = self.with_tables(&pass.sink, request).await?;
+            attempt.sink = self.with_tables(&attempt.sink, request).await?;
 
-            let facts = pass.sink.built_in();
+            let facts = attempt.sink.built_in();
             let creations = self.schemas.answer(&letters, || facts.table_creations(&letters)).await?;
             if self.timed(admission.admit(&*tables, facts, creations)).await? {
                 return Ok(());
@@ -329,15 +331,19 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     /// Creates tables and adds columns for these dead letters, if the sink manages its tables. This must
     /// happen before their order is checked, because that depends on the table's key.
-    async fn make_tables(&mut self, pass: &mut PartitionReplay<K>, offsets: &[i64]) -> Result<(), Failure> {
-        if pass.sink.managed(&pass.place.topic).is_empty() {
+    async fn make_tables(
+        &mut self,
+        attempt: &mut PartitionReplay<K>,
+        offsets: &[i64],
+    ) -> Result<(), Failure> {
+        if attempt.sink.managed(&attempt.place.topic).is_empty() {
             return Ok(());
         }
-        let (tables, part) = (tables::of(&**self.store)?, self.records(&pass.place, offsets).await?);
+        let (tables, part) = (tables::of(&**self.store)?, self.records(&attempt.place, offsets).await?);
         let (letters, mut rounds) = (Vec::from_iter(part.records()), TablePreparation::default());
         loop {
-            let foreseen = self.schemas.answer(&letters, || pass.sink.foresee(&letters)).await??;
-            let managed = pass.sink.managed(&pass.place.topic);
+            let foreseen = self.schemas.answer(&letters, || attempt.sink.foresee(&letters)).await??;
+            let managed = attempt.sink.managed(&attempt.place.topic);
             let foreseen = foreseen.as_ref().map(|foreseen| foreseen.with_facts(|sink| sink.built_in()));
             let is_ready = self.timed(rounds.is_ready(&*tables, &managed, foreseen)).await;
 
@@ -349,7 +355,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             if is_ready? {
                 return Ok(());
             }
-            pass.sink = self.sink(&pass.place).await?;
+            attempt.sink = self.sink(&attempt.place).await?;
         }
     }
 

@@ -30,17 +30,17 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// bisection.
     pub(super) async fn write(
         &mut self,
-        pass: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay<K>,
         letters: Vec<DeadLetterContent>,
     ) -> Result<(), Failure> {
         let (mut waiting, mut suspected) = (vec![letters], false);
         while let Some(mut letters) = waiting.pop() {
-            self.take_out(&pass.place, &mut letters, |offset| {
-                pass.order.obstacle(offset).or_else(|| pass.bad_letters.hold_back(offset))
+            self.take_out(&attempt.place, &mut letters, |offset| {
+                attempt.order.obstacle(offset).or_else(|| attempt.bad_letters.hold_back(offset))
             });
             let Some(first) = letters.first().map(|first| first.offset) else { continue };
 
-            let bad = match self.transaction(pass, &letters, suspected).await {
+            let bad = match self.transaction(attempt, &letters, suspected).await {
                 Ok(true) => continue,
                 Ok(false) => {
                     waiting.push(letters);
@@ -49,7 +49,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                 Err(SinkError::Bad(bad)) => bad,
                 Err(SinkError::Failed(failure)) if failure.class != Class::BadRecord => return Err(failure),
                 Err(SinkError::Failed(failure)) if letters.len() == 1 => {
-                    vec![failure.into_bad_record(pass.place.clone(), first)]
+                    vec![failure.into_bad_record(attempt.place.clone(), first)]
                 }
                 Err(SinkError::Failed(_)) => {
                     waiting.extend([letters.split_off(letters.len() / 2), letters]);
@@ -67,11 +67,11 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                 continue;
             }
 
-            bad.iter().for_each(|bad| pass.bad_letters.note_bad(bad.offset));
+            bad.iter().for_each(|bad| attempt.bad_letters.note_bad(bad.offset));
             let mut bad: HashMap<i64, NotReplayedReason> =
                 bad.into_iter().map(|bad| (bad.offset, NotReplayedReason::StillBad(Box::new(bad)))).collect();
             let before = letters.len();
-            self.take_out(&pass.place, &mut letters, |offset| bad.remove(&offset));
+            self.take_out(&attempt.place, &mut letters, |offset| bad.remove(&offset));
             if letters.len() == before {
                 let message =
                     format!("the connector {:?} reported bad records that are not in the batch", K::KIND);
@@ -97,23 +97,23 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// superseded.
     async fn transaction(
         &mut self,
-        pass: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay<K>,
         letters: &[DeadLetterContent],
         suspected: bool,
     ) -> Result<bool, SinkError> {
-        let mut batch = Batch::new(vec![records(&pass.place, letters)?]);
+        let mut batch = Batch::new(vec![records(&attempt.place, letters)?]);
         // A single dead letter gets no second attempt.
         if suspected || letters.len() == 1 {
             batch.suspect();
         }
         let dedupe_plan = self.sift(&batch).await?;
         batch.leave_out(&dedupe_plan.duplicates);
-        let committed = batch.is_empty() || self.apply(pass, batch, &dedupe_plan).await?;
+        let committed = batch.is_empty() || self.apply(attempt, batch, &dedupe_plan).await?;
         // Duplicates are reported only after the commit, because the first record with their id may still
         // turn out to be bad.
         if committed {
             for offset in dedupe_plan.duplicates.values().flatten() {
-                self.leave(&pass.place, *offset, NotReplayedReason::Duplicate);
+                self.leave(&attempt.place, *offset, NotReplayedReason::Duplicate);
             }
         }
         Ok(committed)
@@ -133,21 +133,21 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     async fn apply(
         &mut self,
-        pass: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay<K>,
         mut batch: Batch,
         dedupe_plan: &DedupePlan,
     ) -> Result<bool, SinkError> {
         // The loop is needed because a sink may look up its schemas only while it writes.
         loop {
             let records = Vec::from_iter(batch.records());
-            let encode = || catch_panic(K::KIND, || pass.sink.encode(&batch)).map_err(as_data_error);
+            let encode = || catch_panic(K::KIND, || attempt.sink.encode(&batch)).map_err(as_data_error);
             let encoded = self.schemas.answer(&records, encode).await???;
             batch.set_encoded(encoded);
-            let written = self.apply_encoded(pass, &batch, dedupe_plan).await;
+            let written = self.apply_encoded(attempt, &batch, dedupe_plan).await;
             if let Err(SinkError::Failed(failure)) = &written
                 && failure.has_cause(FailureCause::StrayCommit)
             {
-                return Err(self.stop_partition(&pass.place, &batch, failure).await.into());
+                return Err(self.stop_partition(&attempt.place, &batch, failure).await.into());
             }
             if !are_unfetched(batch.parts()) {
                 return written;
@@ -181,17 +181,17 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     async fn apply_encoded(
         &mut self,
-        pass: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay<K>,
         batch: &Batch,
         dedupe_plan: &DedupePlan,
     ) -> Result<bool, SinkError> {
         let offsets: Vec<i64> = batch.records().map(|letter| letter.offset()).collect();
         let session = self.connect().await?;
-        let mut tx = self.timed(TransactionKind::of(&pass.sink).begin(&**self.store, session)).await?;
+        let mut tx = self.timed(TransactionKind::of(&attempt.sink).begin(&**self.store, session)).await?;
 
-        let written = match self.take(pass, &mut tx, &offsets).await.map_err(own_table_failure)? {
+        let written = match self.take(attempt, &mut tx, &offsets).await.map_err(own_table_failure)? {
             true => self
-                .mark_and_write(pass, &mut tx, batch, dedupe_plan, &offsets)
+                .mark_and_write(attempt, &mut tx, batch, dedupe_plan, &offsets)
                 .await
                 .map(|()| !are_unfetched(batch.parts())),
             false => Ok(false),
@@ -205,7 +205,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
                     }
                     _ => failure.into(),
                 })?;
-                pass.history.replays += 1;
+                attempt.history.replays += 1;
                 self.after_commit.start(batch);
             }
             // Part of a reply may be left on the connection, so it is closed, which rolls back.
@@ -218,17 +218,17 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// Locks the partition. Returns false if one of the dead letters has been superseded in the meantime.
     async fn take(
         &self,
-        pass: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay<K>,
         tx: &mut S::Tx,
         offsets: &[i64],
     ) -> Result<bool, Failure> {
-        let now = self.timed(self.letters.lock(tx, &pass.place)).await?.ok_or_else(changed)?;
-        let known = &pass.history;
+        let now = self.timed(self.letters.lock(tx, &attempt.place)).await?.ok_or_else(changed)?;
+        let known = &attempt.history;
         if now.offset < known.offset || now.resets != known.resets || now.replays != known.replays {
             return Err(changed());
         }
-        self.read_log(pass, now.offset).await?;
-        if offsets.iter().any(|offset| pass.order.obstacle(*offset).is_some()) {
+        self.read_log(attempt, now.offset).await?;
+        if offsets.iter().any(|offset| attempt.order.obstacle(*offset).is_some()) {
             return Ok(false);
         }
         Ok(true)
@@ -236,27 +236,32 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     async fn mark_and_write(
         &self,
-        pass: &PartitionReplay<K>,
+        attempt: &PartitionReplay<K>,
         tx: &mut S::Tx,
         batch: &Batch,
         dedupe_plan: &DedupePlan,
         offsets: &[i64],
     ) -> Result<(), SinkError> {
         let reason = stray_commit::reason_of_replay(span(offsets));
-        let may_commit = self.timed(self.letters.prepare_stop(tx, &pass.place, &reason)).await;
+        let may_commit = self.timed(self.letters.prepare_stop(tx, &attempt.place, &reason)).await;
 
         if may_commit.map_err(own_table_failure)? {
-            self.rows(&pass.sink, tx, batch, dedupe_plan).await?;
-            Ok(self.mark(pass, tx, offsets).await.map_err(own_table_failure)?)
+            self.rows(&attempt.sink, tx, batch, dedupe_plan).await?;
+            Ok(self.mark(attempt, tx, offsets).await.map_err(own_table_failure)?)
         } else {
-            self.mark(pass, tx, offsets).await.map_err(own_table_failure)?;
-            self.rows(&pass.sink, tx, batch, dedupe_plan).await
+            self.mark(attempt, tx, offsets).await.map_err(own_table_failure)?;
+            self.rows(&attempt.sink, tx, batch, dedupe_plan).await
         }
     }
 
     /// Marks the dead letters as replayed.
-    async fn mark(&self, pass: &PartitionReplay<K>, tx: &mut S::Tx, offsets: &[i64]) -> Result<(), Failure> {
-        let marked = self.timed(self.letters.mark(tx, &pass.place, offsets, &self.note(offsets))).await?;
+    async fn mark(
+        &self,
+        attempt: &PartitionReplay<K>,
+        tx: &mut S::Tx,
+        offsets: &[i64],
+    ) -> Result<(), Failure> {
+        let marked = self.timed(self.letters.mark(tx, &attempt.place, offsets, &self.note(offsets))).await?;
         if marked != offsets.len() as u64 {
             return Err(changed());
         }
