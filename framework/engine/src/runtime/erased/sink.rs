@@ -1,6 +1,7 @@
 //! A [`Sink`] whose concrete type is hidden.
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +15,7 @@ use crate::model::batch::{Batch, Encoded};
 use crate::model::custom_sink::{CallSupervisor, catch_panic};
 use crate::model::error::{Failure, SinkError};
 use crate::model::members::TableRequest;
-use crate::model::preview::{Account, Origin, Preview};
+use crate::model::preview::{Account, MappingSummary, Origin, Preview, Touches};
 use crate::model::record::Record;
 use crate::model::sink::{ConnectorFacts, Sink, SinkFacts, TransactionKind};
 use crate::model::store::Store;
@@ -83,7 +84,7 @@ impl<S: Store, K: Sink<S>> SinkOpener for TypedConfig<S, K> {
     }
 }
 
-/// What the runtime asks of an open sink. [`Sink`] and its built-in abilities describe these methods.
+/// What the runtime and the commands ask of an open sink. [`Sink`] and its built-in abilities describe these methods.
 #[async_trait]
 #[allow(missing_docs)]
 pub trait OpenSink: Any + Send + Sync {
@@ -99,13 +100,34 @@ pub trait OpenSink: Any + Send + Sync {
     async fn holds_rows(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
     async fn can_start_over(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
     async fn is_known_empty(&self, tx: &mut ErasedHandle, topic: &str) -> Result<bool, SinkError>;
+    async fn filled_keyed_tables(
+        &self,
+        tx: &mut ErasedHandle,
+        topic: &str,
+    ) -> Result<BTreeSet<String>, SinkError>;
+    async fn refired_triggers(&self, tx: &mut ErasedHandle, topic: &str) -> Result<Vec<String>, SinkError>;
     fn origin(&self, topic: &str) -> Option<Origin>;
     fn preview(&self, record: &Record<'_>) -> Result<Option<Preview>, SinkError>;
+    fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError>;
+    fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>>;
+    fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary>;
     fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account>;
+    fn touches(&self, record: &Record<'_>) -> Touches;
     fn managed(&self, topic: &str) -> Vec<Managed>;
     fn foresee(&self, records: &[Record<'_>]) -> Result<Option<Foreseen<Box<dyn OpenSink>>>, Failure>;
     fn encode(&self, batch: &Batch) -> Result<Encoded, SinkError>;
     async fn write(&self, tx: &mut ErasedHandle, batch: &Batch) -> Result<Written, SinkError>;
+
+    /// Like [`Self::encode`], but leaves a panic to the caller.
+    fn encode_unguarded(&self, batch: &Batch) -> Result<Encoded, SinkError>;
+
+    /// Like [`Self::write`], but even a built-in sink is supervised, and by the caller's supervisor.
+    async fn write_supervised(
+        &self,
+        calls: &CallSupervisor,
+        tx: &mut ErasedHandle,
+        batch: &Batch,
+    ) -> Result<Written, SinkError>;
 }
 
 struct TypedSink<S, K> {
@@ -163,6 +185,18 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
         self.sink.built_in().is_known_empty(tx.get_mut(), topic).await
     }
 
+    async fn filled_keyed_tables(
+        &self,
+        tx: &mut ErasedHandle,
+        topic: &str,
+    ) -> Result<BTreeSet<String>, SinkError> {
+        self.sink.built_in().filled_keyed_tables(tx.get_mut(), topic).await
+    }
+
+    async fn refired_triggers(&self, tx: &mut ErasedHandle, topic: &str) -> Result<Vec<String>, SinkError> {
+        self.sink.built_in().refired_triggers(tx.get_mut(), topic).await
+    }
+
     fn origin(&self, topic: &str) -> Option<Origin> {
         self.sink.origin(topic)
     }
@@ -171,8 +205,24 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
         self.sink.preview(record)
     }
 
+    fn previews(&self, record: &Record<'_>) -> Result<Vec<(String, Preview)>, SinkError> {
+        self.sink.previews(record)
+    }
+
+    fn sums(&self, record: &Record<'_>) -> Vec<Vec<String>> {
+        self.sink.sums(record)
+    }
+
+    fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary> {
+        self.sink.outlook(topic, fields)
+    }
+
     fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
         self.sink.account(topic, records)
+    }
+
+    fn touches(&self, record: &Record<'_>) -> Touches {
+        self.sink.touches(record)
     }
 
     fn managed(&self, topic: &str) -> Vec<Managed> {
@@ -196,8 +246,21 @@ impl<S: Store, K: Sink<S>> OpenSink for TypedSink<S, K> {
         if K::PROVENANCE.is_built_in() {
             self.sink.write(tx.get_mut(), batch).await
         } else {
-            self.calls.write(&self.sink, tx.get_mut(), batch).await
+            self.write_supervised(&self.calls, tx, batch).await
         }
+    }
+
+    fn encode_unguarded(&self, batch: &Batch) -> Result<Encoded, SinkError> {
+        self.sink.encode(batch)
+    }
+
+    async fn write_supervised(
+        &self,
+        calls: &CallSupervisor,
+        tx: &mut ErasedHandle,
+        batch: &Batch,
+    ) -> Result<Written, SinkError> {
+        calls.write(&self.sink, tx.get_mut(), batch).await
     }
 }
 

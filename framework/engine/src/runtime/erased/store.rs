@@ -42,7 +42,7 @@ impl ErasedHandle {
         self.value.downcast_ref().unwrap_or_else(|| wrong_connector())
     }
 
-    pub(super) fn get_mut<T: Any>(&mut self) -> &mut T {
+    pub(crate) fn get_mut<T: Any>(&mut self) -> &mut T {
         self.value.downcast_mut().unwrap_or_else(|| wrong_connector())
     }
 }

@@ -13,15 +13,14 @@ use crate::model::error::{Class, Failure, SinkError};
 use crate::model::position::{Interval, after};
 use crate::model::preview::Touches;
 use crate::model::record::Record;
-use crate::model::sink::Sink;
-use crate::model::store::Store;
+use crate::runtime::erased::OpenSink;
 use crate::util::partition_log::log_partition;
 
-impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
+impl DeadLetterReplay<'_> {
     /// Compares the dead letters with the later records that were written, up to the stored offset.
     pub(super) async fn check_order(
         &self,
-        attempt: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay,
         letters: &[ListedLetter],
     ) -> Result<(), Failure> {
         let filter = ReadPasses::filter(&self.settings.group, &attempt.place);
@@ -51,7 +50,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// Returns an order that knows the rows of these dead letters, and no later record yet.
     async fn order_expecting(
         &self,
-        attempt: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay,
         letters: &[ListedLetter],
     ) -> Result<ReplayOrder, Failure> {
         let replaced_at = if self.letters.records_replaced_logs() {
@@ -65,7 +64,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
         for offsets in self.batches(letters) {
             let part = self.records(&attempt.place, &offsets).await?;
-            for (letter, touches) in part.records().zip(self.letter_touches(&attempt.sink, &part).await?) {
+            for (letter, touches) in part.records().zip(self.letter_touches(&*attempt.sink, &part).await?) {
                 order.expect(&letter, &touches);
             }
         }
@@ -74,18 +73,14 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     /// Records which dead letters are superseded by others that were replayed. A replay has written the
     /// stored content, which may differ from the log or be gone from it.
-    async fn read_replayed_letters(
-        &self,
-        attempt: &mut PartitionReplay<K>,
-        from: i64,
-    ) -> Result<(), Failure> {
+    async fn read_replayed_letters(&self, attempt: &mut PartitionReplay, from: i64) -> Result<(), Failure> {
         let filter = DeadLetterFilter { status: Some(REPLAYED.to_owned()), ..DeadLetterFilter::default() };
         let mut replayed = self.list(&filter, &attempt.place, Interval { from, ..EVERY_OFFSET }).await?;
         replayed.retain(|letter| !attempt.history.went_back_before(letter));
 
         for offsets in self.batches(&replayed) {
             let part = self.records(&attempt.place, &offsets).await?;
-            for (letter, touches) in part.records().zip(self.touches(&attempt.sink, &part).await?) {
+            for (letter, touches) in part.records().zip(self.touches(&*attempt.sink, &part).await?) {
                 attempt.order.note_record(&letter, &touches, Written::Yes);
             }
         }
@@ -96,7 +91,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// notes which of the dead letters need all of its later records.
     async fn open_log(
         &self,
-        attempt: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay,
         letters: &[ListedLetter],
         first: i64,
     ) -> Result<(), Failure> {
@@ -108,7 +103,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         };
         attempt.read_until = log.open(&attempt.place, &attempt.history).await?.map(|start| first.max(start));
         if attempt.read_until.is_none()
-            || !K::PROVENANCE.is_built_in()
+            || !self.config.connector.is_built_in()
             || !log.is_compacted(&attempt.place.topic).await?
         {
             return Ok(());
@@ -117,7 +112,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         for offsets in self.batches(letters) {
             let part = self.records(&attempt.place, &offsets).await?;
             let answers =
-                self.ask(&part, |letter| attempt.sink.built_in().has_row_key_only_in_value(letter)).await?;
+                self.ask(&part, |letter| attempt.sink.facts().has_row_key_only_in_value(letter)).await?;
             for (letter, _) in part.records().zip(answers).filter(|(_, is_only_in_value)| *is_only_in_value) {
                 attempt.order.expect_whole_log(letter.offset());
             }
@@ -126,7 +121,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     }
 
     /// Reads the log up to the stored offset `to`, and records which dead letters are superseded.
-    pub(super) async fn read_log(&self, attempt: &mut PartitionReplay<K>, to: i64) -> Result<(), Failure> {
+    pub(super) async fn read_log(&self, attempt: &mut PartitionReplay, to: i64) -> Result<(), Failure> {
         let (Some(log), Some(from)) = (&mut attempt.log, attempt.read_until.filter(|from| *from < to)) else {
             return Ok(());
         };
@@ -147,7 +142,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let mut next = from;
         log.reader.begin(from).map_err(read_failure)?;
         while let Some(part) = log.reader.next(&mut within).await.map_err(read_failure)? {
-            for (record, touches) in part.records().zip(self.touches(&attempt.sink, &part).await?) {
+            for (record, touches) in part.records().zip(self.touches(&*attempt.sink, &part).await?) {
                 note_gap(&mut attempt.order, next..record.offset());
                 next = after(record.offset());
 
@@ -172,7 +167,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// accepts one that it has rejected, so such a dead letter counts as bad.
     async fn find_bad_letters(
         &self,
-        attempt: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay,
         selected: &[ListedLetter],
     ) -> Result<(), Failure> {
         let filter = DeadLetterFilter { status: Some(NEW.to_owned()), ..DeadLetterFilter::default() };
@@ -185,19 +180,23 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         });
 
         let needs_write =
-            untried.iter().filter(|letter| letter.is_found_by_write || !K::PROVENANCE.is_built_in());
+            untried.iter().filter(|letter| letter.is_found_by_write || !self.config.connector.is_built_in());
         let mut bad: HashSet<i64> = needs_write.map(|letter| letter.offset).collect();
 
         for offsets in self.batches(&untried) {
             let part = self.records(&attempt.place, &offsets).await?;
             attempt
                 .bad_letters
-                .begin_batch(part.records().zip(self.letter_touches(&attempt.sink, &part).await?));
+                .begin_batch(part.records().zip(self.letter_touches(&*attempt.sink, &part).await?));
 
-            if K::PROVENANCE.is_built_in() {
+            if self.config.connector.is_built_in() {
                 let batch = Batch::new(vec![part]);
                 let letters = Vec::from_iter(batch.records());
-                match self.schemas.answer(&letters, || attempt.sink.encode(&batch).map(drop)).await? {
+                match self
+                    .schemas
+                    .answer(&letters, || attempt.sink.encode_unguarded(&batch).map(drop))
+                    .await?
+                {
                     Ok(()) => {}
                     Err(SinkError::Bad(records)) => bad.extend(records.iter().map(|record| record.offset)),
                     // They need a table or a column that only their own replay creates.
@@ -216,10 +215,10 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// or has become readable, after its order was checked.
     pub(super) async fn begin_batch(
         &self,
-        attempt: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay,
         letters: &Part,
     ) -> Result<(), Failure> {
-        let touches = self.letter_touches(&attempt.sink, letters).await?;
+        let touches = self.letter_touches(&*attempt.sink, letters).await?;
         if letters
             .records()
             .zip(&touches)
@@ -232,7 +231,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         Ok(())
     }
 
-    async fn touches(&self, sink: &K, part: &Part) -> Result<Vec<Touches>, Failure> {
+    async fn touches(&self, sink: &dyn OpenSink, part: &Part) -> Result<Vec<Touches>, Failure> {
         let touches = |record: &Record<'_>| {
             let touches = sink.touches(record);
             if record.header_error().is_some() { Touches::Unreadable(None) } else { touches }
@@ -240,11 +239,9 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         self.ask(part, touches).await
     }
 
-    async fn letter_touches(&self, sink: &K, part: &Part) -> Result<Vec<Touches>, Failure> {
-        self.ask(part, |letter| {
-            sink.built_in().letter_touches(letter).unwrap_or_else(|| sink.touches(letter))
-        })
-        .await
+    async fn letter_touches(&self, sink: &dyn OpenSink, part: &Part) -> Result<Vec<Touches>, Failure> {
+        self.ask(part, |letter| sink.facts().letter_touches(letter).unwrap_or_else(|| sink.touches(letter)))
+            .await
     }
 
     /// Asks the sink about each record, and fetches the schemas that it needs for that.

@@ -6,6 +6,7 @@
 mod bad_letters;
 mod checks;
 mod headers;
+mod locked_letters;
 mod log;
 mod order;
 mod passes;

@@ -11,13 +11,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
+
 use super::bad_letters::BadLetters;
+use super::locked_letters::{LockedLetters, TypedLetters};
 use super::log::ReplayLog;
 use super::order::ReplayOrder;
 use super::passes::ReadPasses;
 use super::{
-    DeadLetterFilter, EVERY_OFFSET, ListedLetter, NEW, NotReplayedReason, OffsetHistory, ReplayOperations,
-    ReplayReport, records,
+    DeadLetterFilter, DeadLetterStore, EVERY_OFFSET, ListedLetter, NEW, NotReplayedReason, OffsetHistory,
+    ReplayOperations, ReplayReport, records,
 };
 use crate::clients::schemas::Schemas;
 use crate::model::batch::Part;
@@ -30,14 +33,14 @@ use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
 use crate::model::recorded_keys::check_keys;
 use crate::model::settings::SinkSettings;
-use crate::model::sink::ConnectorFacts;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::store::built_in;
 use crate::model::tables::{self, TablePreparation};
+use crate::runtime::erased::{ErasedConfig, ErasedConnector, ErasedHandle, ErasedStore, OpenSink};
 use crate::runtime::supervisor::preflight::refuse_other_connector;
 use crate::runtime::supervisor::refuse_swapped;
-use crate::runtime::writer::{ConfigSource, open_named_on, open_on};
+use crate::runtime::writer::{ConfigSource, open_erased, open_named_erased};
 use crate::util::back_off::back_off;
 use crate::util::partition_log::log_partition;
 
@@ -96,14 +99,17 @@ pub async fn replay<S: Store, K: Sink<S>>(
     selection: &DeadLetterFilter,
     permissions: AcceptedRisks,
 ) -> ReplayReport {
-    let mut replay = DeadLetterReplay::<S, K> {
+    let ErasedConnector { store, config } =
+        ErasedConnector::new::<S, K>(Arc::clone(store), Arc::clone(config), settings.timeout);
+    let replay = DeadLetterReplay {
         settings,
         dedupe: reading.dedupe.as_ref(),
         schemas: &reading.schemas,
         handled: &reading.handled,
-        store,
+        store: &store,
         letters,
-        config,
+        locked_letters: &TypedLetters(letters),
+        config: &config,
         selection: DeadLetterFilter { status: Some(NEW.to_owned()), ..selection.clone() },
         permissions,
         session: None,
@@ -113,24 +119,21 @@ pub async fn replay<S: Store, K: Sink<S>>(
         report: ReplayReport::default(),
         first_with_message: HashMap::new(),
     };
-
-    let failure = replay.all().await.err().map(|failure| failure.of_sink(&settings.name));
-    replay.publish_progress();
-    replay.after_commit.finish().await;
-    ReplayReport { failure, ..replay.report }
+    replay.run().await
 }
 
-pub(super) struct DeadLetterReplay<'r, S: Store, K: Sink<S>> {
+pub(super) struct DeadLetterReplay<'r> {
     pub(super) settings: &'r SinkSettings,
     pub(super) dedupe: Option<&'r DedupeOptions>,
     pub(super) schemas: &'r Schemas,
     handled: &'r AtomicU64,
-    pub(super) store: &'r Arc<S>,
-    pub(super) letters: &'r dyn ReplayOperations<S::Tx>,
-    config: &'r ConfigSource<K::Config>,
+    pub(super) store: &'r ErasedStore,
+    pub(super) letters: &'r dyn DeadLetterStore,
+    pub(super) locked_letters: &'r dyn LockedLetters,
+    pub(super) config: &'r ErasedConfig,
     selection: DeadLetterFilter,
     pub(super) permissions: AcceptedRisks,
-    pub(super) session: Option<S::Session>,
+    pub(super) session: Option<ErasedHandle>,
     /// The Kafka clients, between the partitions that use them.
     log: Option<ReplayLog>,
     /// The offsets of the dead letters whose COMMIT got no answer.
@@ -142,9 +145,9 @@ pub(super) struct DeadLetterReplay<'r, S: Store, K: Sink<S>> {
 }
 
 /// The state of one attempt to replay the dead letters of a partition.
-pub(super) struct PartitionReplay<K> {
+pub(super) struct PartitionReplay {
     pub(super) place: TopicPartition,
-    pub(super) sink: K,
+    pub(super) sink: Box<dyn OpenSink>,
     /// The partition's history, on which the decisions of this attempt are based.
     pub(super) history: OffsetHistory,
     pub(super) order: ReplayOrder,
@@ -156,13 +159,22 @@ pub(super) struct PartitionReplay<K> {
     pub(super) read_until: Option<i64>,
 }
 
-impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
+impl<'r> DeadLetterReplay<'r> {
+    /// Boxing the future keeps its code out of the crates that call the generic [`replay`].
+    fn run(mut self) -> BoxFuture<'r, ReplayReport> {
+        Box::pin(async move {
+            let failure = self.all().await.err().map(|failure| failure.of_sink(&self.settings.name));
+            self.publish_progress();
+            self.after_commit.finish().await;
+            ReplayReport { failure, ..self.report }
+        })
+    }
+
     async fn all(&mut self) -> Result<(), Failure> {
-        built_in::apply_settings(&**self.store, self.settings)?;
-        self.timed(refuse_other_connector(&**self.store, ConnectorFacts::of::<S, K>(), self.settings))
-            .await?;
+        built_in::apply_settings(self.store, self.settings)?;
+        self.timed(refuse_other_connector(self.store, self.config.connector, self.settings)).await?;
         if let Some(dedupe) = self.dedupe {
-            self.timed(inbox::require_same_paths(&**self.store, &self.settings.name, dedupe, true)).await?;
+            self.timed(inbox::require_same_paths(self.store, &self.settings.name, dedupe, true)).await?;
         }
         let counts = self.timed(self.letters.count(&self.selection)).await?;
         let places: BTreeSet<TopicPartition> = counts.into_iter().map(|count| count.place).collect();
@@ -205,7 +217,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             return Ok(());
         };
 
-        self.timed(refuse_swapped(&**self.store, &self.settings.group, &place.topic)).await?;
+        self.timed(refuse_swapped(self.store, &self.settings.group, &place.topic)).await?;
         if !self.permissions.write_again {
             letters.retain(|letter| {
                 let obstacle = duplication_risk(letter, &attempt.history);
@@ -253,7 +265,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     }
 
     /// Opens the sink for a partition. Returns `None` if the partition does not belong to this sink.
-    async fn open(&mut self, place: &TopicPartition) -> Result<Option<PartitionReplay<K>>, Failure> {
+    async fn open(&mut self, place: &TopicPartition) -> Result<Option<PartitionReplay>, Failure> {
         let is_read = self.settings.selection()?.select(&place.topic);
         let history = self.timed(self.letters.history(place)).await?;
         let Some(history) = history.filter(|_| is_read) else { return Ok(None) };
@@ -272,25 +284,29 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         }))
     }
 
-    async fn sink(&mut self, place: &TopicPartition) -> Result<K, Failure> {
+    async fn sink(&mut self, place: &TopicPartition) -> Result<Box<dyn OpenSink>, Failure> {
         let (session, topics) = (self.connect().await?, BTreeSet::from([place.topic.to_string()]));
         let (session, mut sink) =
-            self.timed(open_on::<S, K>(self.store, session, (self.config)()?, &topics)).await?;
+            self.timed(open_erased(self.store, session, None, self.config.read()?, &topics)).await?;
         self.session = Some(session);
 
-        if sink.built_in().has_table_pattern(&place.topic) {
-            let membership = self.timed(tables::of(&**self.store)?.membership()).await?;
-            sink = self.with_tables(&sink, &TableRequest::of_members(membership)).await?;
+        if sink.facts().has_table_pattern(&place.topic) {
+            let membership = self.timed(tables::of(self.store)?.membership()).await?;
+            sink = self.with_tables(&*sink, &TableRequest::of_members(membership)).await?;
         }
 
-        refuse_own_hazards(sink.built_in(), &topics)?;
-        self.timed(check_keys(&**self.store, sink.built_in(), &topics)).await?;
+        refuse_own_hazards(sink.facts(), &topics)?;
+        self.timed(check_keys(self.store, sink.facts(), &topics)).await?;
         Ok(sink)
     }
 
-    async fn with_tables(&mut self, sink: &K, request: &TableRequest) -> Result<K, Failure> {
+    async fn with_tables(
+        &mut self,
+        sink: &dyn OpenSink,
+        request: &TableRequest,
+    ) -> Result<Box<dyn OpenSink>, Failure> {
         let session = self.connect().await?;
-        let (session, sink) = self.timed(open_named_on(&**self.store, session, sink, request)).await?;
+        let (session, sink) = self.timed(open_named_erased(self.store, session, sink, request)).await?;
         self.session = Some(session);
         Ok(sink)
     }
@@ -298,30 +314,29 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// Opens, creates and records the tables that these dead letters name.
     async fn open_named_tables(
         &mut self,
-        attempt: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay,
         offsets: &[i64],
     ) -> Result<(), Failure> {
-        if !attempt.sink.built_in().has_table_pattern(&attempt.place.topic) {
+        if !attempt.sink.facts().has_table_pattern(&attempt.place.topic) {
             return Ok(());
         }
 
         let store = self.store;
-        let (tables, part) = (tables::of(&**store)?, self.records(&attempt.place, offsets).await?);
+        let (tables, part) = (tables::of(store)?, self.records(&attempt.place, offsets).await?);
         let letters = Vec::from_iter(part.records());
         let mut admission =
             TableAdmission::new(AcceptedRows::of(self.settings.into_rows, self.settings.start, None));
 
         loop {
-            let named =
-                self.schemas.answer(&letters, || attempt.sink.built_in().named_tables(&letters)).await?;
+            let named = self.schemas.answer(&letters, || attempt.sink.facts().named_tables(&letters)).await?;
             if named.is_empty() {
                 return Ok(());
             }
 
             let request = self.timed(admission.request(&*tables, named)).await?;
-            attempt.sink = self.with_tables(&attempt.sink, request).await?;
+            attempt.sink = self.with_tables(&*attempt.sink, request).await?;
 
-            let facts = attempt.sink.built_in();
+            let facts = attempt.sink.facts();
             let creations = self.schemas.answer(&letters, || facts.table_creations(&letters)).await?;
             if self.timed(admission.admit(&*tables, facts, creations)).await? {
                 return Ok(());
@@ -331,20 +346,16 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     /// Creates tables and adds columns for these dead letters, if the sink manages its tables. This must
     /// happen before their order is checked, because that depends on the table's key.
-    async fn make_tables(
-        &mut self,
-        attempt: &mut PartitionReplay<K>,
-        offsets: &[i64],
-    ) -> Result<(), Failure> {
+    async fn make_tables(&mut self, attempt: &mut PartitionReplay, offsets: &[i64]) -> Result<(), Failure> {
         if attempt.sink.managed(&attempt.place.topic).is_empty() {
             return Ok(());
         }
-        let (tables, part) = (tables::of(&**self.store)?, self.records(&attempt.place, offsets).await?);
+        let (tables, part) = (tables::of(self.store)?, self.records(&attempt.place, offsets).await?);
         let (letters, mut rounds) = (Vec::from_iter(part.records()), TablePreparation::default());
         loop {
             let foreseen = self.schemas.answer(&letters, || attempt.sink.foresee(&letters)).await??;
             let managed = attempt.sink.managed(&attempt.place.topic);
-            let foreseen = foreseen.as_ref().map(|foreseen| foreseen.with_facts(|sink| sink.built_in()));
+            let foreseen = foreseen.as_ref().map(|foreseen| foreseen.with_facts(|sink| sink.facts()));
             let is_ready = self.timed(rounds.is_ready(&*tables, &managed, foreseen)).await;
 
             let added = std::mem::take(&mut rounds.added_columns);
@@ -417,7 +428,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     }
 
     /// Returns the current session, or a new one if the server closed it while the log was being read.
-    pub(super) async fn connect(&mut self) -> Result<S::Session, Failure> {
+    pub(super) async fn connect(&mut self) -> Result<ErasedHandle, Failure> {
         let (session, store) = (self.session.take(), self.store);
         self.timed(async {
             if let Some(session) = session

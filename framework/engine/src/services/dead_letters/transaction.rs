@@ -20,17 +20,17 @@ use crate::model::position::{Interval, after};
 use crate::model::record::TopicPartition;
 use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
-use crate::model::sink::TransactionKind;
-use crate::model::sink::{Sink, Statements};
+use crate::model::sink::Statements;
 use crate::model::store::events::Event;
 use crate::model::store::{Step, Store};
+use crate::runtime::erased::{ErasedHandle, OpenSink};
 
-impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
+impl DeadLetterReplay<'_> {
     /// Writes dead letters in order. If the server rejects one without identifying it, it is found by
     /// bisection.
     pub(super) async fn write(
         &mut self,
-        attempt: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay,
         letters: Vec<DeadLetterContent>,
     ) -> Result<(), Failure> {
         let (mut waiting, mut suspected) = (vec![letters], false);
@@ -61,7 +61,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             // The rejection may depend on the earlier dead letters, so they are committed first.
             if let [only] = &bad[..]
                 && let Some(index @ 1..) = letters.iter().position(|letter| letter.offset == only.offset)
-                && !K::PROVENANCE.is_built_in()
+                && !self.config.connector.is_built_in()
             {
                 waiting.extend([letters.split_off(index), letters]);
                 continue;
@@ -73,8 +73,10 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             let before = letters.len();
             self.take_out(&attempt.place, &mut letters, |offset| bad.remove(&offset));
             if letters.len() == before {
-                let message =
-                    format!("the connector {:?} reported bad records that are not in the batch", K::KIND);
+                let message = format!(
+                    "the connector {:?} reported bad records that are not in the batch",
+                    self.config.connector.kind
+                );
                 return Err(Failure::fatal(message));
             }
             waiting.push(letters);
@@ -97,7 +99,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// superseded.
     async fn transaction(
         &mut self,
-        attempt: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay,
         letters: &[DeadLetterContent],
         suspected: bool,
     ) -> Result<bool, SinkError> {
@@ -124,7 +126,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let ids = BatchEventIds::of(batch, dedupe, &self.settings.group).map_err(SinkError::Bad)?;
         let mut tx = self.begin(Statements::Known).await?;
         let known = self
-            .timed(inbox::of(&**self.store)?.look(&mut tx, &ids.0))
+            .timed(inbox::of(self.store)?.look(&mut tx, &ids.0))
             .await
             .map_err(inbox::as_inbox_table_failure)?;
         self.roll_back(tx).await?;
@@ -133,14 +135,17 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     async fn apply(
         &mut self,
-        attempt: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay,
         mut batch: Batch,
         dedupe_plan: &DedupePlan,
     ) -> Result<bool, SinkError> {
         // The loop is needed because a sink may look up its schemas only while it writes.
         loop {
             let records = Vec::from_iter(batch.records());
-            let encode = || catch_panic(K::KIND, || attempt.sink.encode(&batch)).map_err(as_data_error);
+            let encode = || {
+                catch_panic(self.config.connector.kind, || attempt.sink.encode_unguarded(&batch))
+                    .map_err(as_data_error)
+            };
             let encoded = self.schemas.answer(&records, encode).await???;
             batch.set_encoded(encoded);
             let written = self.apply_encoded(attempt, &batch, dedupe_plan).await;
@@ -162,7 +167,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
         let stopping = async {
             for row in self.timed(self.store.rows(std::slice::from_ref(place))).await? {
-                stray_commit::stop(&**self.store, place, row.fence, &reason).await?;
+                stray_commit::stop(self.store, place, row.fence, &reason).await?;
 
                 // A settlement raises the fence, by which even an idle owner notices the stop.
                 let interval = Interval { from: row.offset, to: row.offset };
@@ -181,13 +186,13 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     async fn apply_encoded(
         &mut self,
-        attempt: &mut PartitionReplay<K>,
+        attempt: &mut PartitionReplay,
         batch: &Batch,
         dedupe_plan: &DedupePlan,
     ) -> Result<bool, SinkError> {
         let offsets: Vec<i64> = batch.records().map(|letter| letter.offset()).collect();
         let session = self.connect().await?;
-        let mut tx = self.timed(TransactionKind::of(&attempt.sink).begin(&**self.store, session)).await?;
+        let mut tx = self.timed(attempt.sink.transaction_kind().begin(self.store, session)).await?;
 
         let written = match self.take(attempt, &mut tx, &offsets).await.map_err(own_table_failure)? {
             true => self
@@ -218,11 +223,11 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
     /// Locks the partition. Returns false if one of the dead letters has been superseded in the meantime.
     async fn take(
         &self,
-        attempt: &mut PartitionReplay<K>,
-        tx: &mut S::Tx,
+        attempt: &mut PartitionReplay,
+        tx: &mut ErasedHandle,
         offsets: &[i64],
     ) -> Result<bool, Failure> {
-        let now = self.timed(self.letters.lock(tx, &attempt.place)).await?.ok_or_else(changed)?;
+        let now = self.timed(self.locked_letters.lock(tx, &attempt.place)).await?.ok_or_else(changed)?;
         let known = &attempt.history;
         if now.offset < known.offset || now.resets != known.resets || now.replays != known.replays {
             return Err(changed());
@@ -236,32 +241,33 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     async fn mark_and_write(
         &self,
-        attempt: &PartitionReplay<K>,
-        tx: &mut S::Tx,
+        attempt: &PartitionReplay,
+        tx: &mut ErasedHandle,
         batch: &Batch,
         dedupe_plan: &DedupePlan,
         offsets: &[i64],
     ) -> Result<(), SinkError> {
         let reason = stray_commit::reason_of_replay(span(offsets));
-        let may_commit = self.timed(self.letters.prepare_stop(tx, &attempt.place, &reason)).await;
+        let may_commit = self.timed(self.locked_letters.prepare_stop(tx, &attempt.place, &reason)).await;
 
         if may_commit.map_err(own_table_failure)? {
-            self.rows(&attempt.sink, tx, batch, dedupe_plan).await?;
+            self.rows(&*attempt.sink, tx, batch, dedupe_plan).await?;
             Ok(self.mark(attempt, tx, offsets).await.map_err(own_table_failure)?)
         } else {
             self.mark(attempt, tx, offsets).await.map_err(own_table_failure)?;
-            self.rows(&attempt.sink, tx, batch, dedupe_plan).await
+            self.rows(&*attempt.sink, tx, batch, dedupe_plan).await
         }
     }
 
     /// Marks the dead letters as replayed.
     async fn mark(
         &self,
-        attempt: &PartitionReplay<K>,
-        tx: &mut S::Tx,
+        attempt: &PartitionReplay,
+        tx: &mut ErasedHandle,
         offsets: &[i64],
     ) -> Result<(), Failure> {
-        let marked = self.timed(self.letters.mark(tx, &attempt.place, offsets, &self.note(offsets))).await?;
+        let marked =
+            self.timed(self.locked_letters.mark(tx, &attempt.place, offsets, &self.note(offsets))).await?;
         if marked != offsets.len() as u64 {
             return Err(changed());
         }
@@ -281,20 +287,20 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
 
     async fn rows(
         &self,
-        sink: &K,
-        tx: &mut S::Tx,
+        sink: &dyn OpenSink,
+        tx: &mut ErasedHandle,
         batch: &Batch,
         dedupe_plan: &DedupePlan,
     ) -> Result<(), SinkError> {
         if !dedupe_plan.new_ids.is_empty() {
-            let noted = self.timed(inbox::of(&**self.store)?.note(tx, &dedupe_plan.new_ids)).await;
+            let noted = self.timed(inbox::of(self.store)?.note(tx, &dedupe_plan.new_ids)).await;
             if !noted.map_err(inbox::as_inbox_table_failure)? {
                 return Err(inbox::duplicate_id_failure().into());
             }
         }
 
-        let calls = CallSupervisor::of_connector(K::KIND, self.settings.timeout);
-        let write = calls.write(sink, tx, batch);
+        let calls = CallSupervisor::of_connector(self.config.connector.kind, self.settings.timeout);
+        let write = sink.write_supervised(&calls, tx, batch);
         let written = self.timed(write).await.map_err(|error| match error {
             SinkError::Bad(refused) => SinkError::Bad(dedupe_plan.keep_certainly_bad(refused)),
             SinkError::Failed(failure) => as_data_error(classify_missing_row(failure)).into(),
@@ -303,20 +309,24 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         let guarded = self.timed(self.store.guard(tx)).await;
         guarded
             .map_err(|failure| {
-                if K::PROVENANCE.is_built_in() { failure } else { classify_guard_failure(failure, K::KIND) }
+                if self.config.connector.is_built_in() {
+                    failure
+                } else {
+                    classify_guard_failure(failure, self.config.connector.kind)
+                }
             })
             .map_err(as_data_error)?;
 
         written.reconcile(batch, OnBadRecord::Stop).map(drop).map_err(|difference| {
             Failure::fatal(format!(
                 "the record counts do not add up: the connector {:?} {difference}",
-                K::KIND
+                self.config.connector.kind
             ))
             .into()
         })
     }
 
-    async fn commit(&mut self, tx: S::Tx, offsets: Vec<i64>) -> Result<(), Failure> {
+    async fn commit(&mut self, tx: ErasedHandle, offsets: Vec<i64>) -> Result<(), Failure> {
         match self.timed(async { Ok(self.store.commit(tx).await) }).await {
             Ok(Ok(session)) => {
                 self.session = Some(session);
@@ -338,7 +348,7 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
             return Ok(());
         }
         let mut tx = self.begin(Statements::Known).await?;
-        self.timed(self.letters.lock(&mut tx, place)).await?;
+        self.timed(self.locked_letters.lock(&mut tx, place)).await?;
         self.roll_back(tx).await?;
         let filter = DeadLetterFilter { status: Some(REPLAYED.to_owned()), ..DeadLetterFilter::default() };
         let mut letters = self.list(&filter, place, span(&self.in_doubt)).await?;
@@ -348,12 +358,12 @@ impl<S: Store, K: Sink<S>> DeadLetterReplay<'_, S, K> {
         Ok(())
     }
 
-    async fn begin(&mut self, statements: Statements) -> Result<S::Tx, Failure> {
+    async fn begin(&mut self, statements: Statements) -> Result<ErasedHandle, Failure> {
         let session = self.connect().await?;
         self.timed(self.store.begin(session, statements)).await
     }
 
-    async fn roll_back(&mut self, tx: S::Tx) -> Result<(), Failure> {
+    async fn roll_back(&mut self, tx: ErasedHandle) -> Result<(), Failure> {
         self.session = self.timed(async { Ok::<_, Failure>(self.store.rollback(tx).await) }).await?;
         Ok(())
     }
