@@ -52,9 +52,13 @@ impl Doubt {
     /// Notes a doubt, unless an earlier row has caused the same one.
     #[cold]
     pub(crate) fn note(&self, describe: impl FnOnce() -> BadRecord) {
-        if self.noted.borrow().len() < DOUBTS_MAX {
+        if self.has_room() {
             self.add(describe());
         }
+    }
+
+    fn has_room(&self) -> bool {
+        self.noted.borrow().len() < DOUBTS_MAX
     }
 
     fn add(&self, doubt: BadRecord) {

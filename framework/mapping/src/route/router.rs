@@ -132,21 +132,19 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     }
 
     /// Calls `on_step` with the steps of a record in their order. Stops at the first error.
-    #[inline]
     pub(crate) fn route(
         &mut self,
         record: &Record<'b>,
-        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_step: &mut dyn FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         self.route_values(record, &mut |input| input.for_each_step(on_step))
     }
 
     /// Like [`Self::route`], but fails for a record that names a table which is neither open nor missing.
-    #[inline]
     pub(crate) fn route_to_open_tables(
         &mut self,
         record: &Record<'b>,
-        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_step: &mut dyn FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         self.route_values(record, &mut |input| {
             input.require_tables()?;
@@ -166,11 +164,11 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     }
 
     /// Calls `on_value` with each value of a record, even if no mapping takes it. Stops at the first error.
-    #[inline]
+    #[inline(never)]
     pub(crate) fn route_values(
         &mut self,
         record: &Record<'b>,
-        on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
+        on_value: &mut dyn FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         self.doubt.take();
 
@@ -218,7 +216,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     pub(crate) fn route_key(
         &mut self,
         record: &Record<'b>,
-        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_step: &mut dyn FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         let key = &self.decode_key(record);
         let topic = self.topic;
@@ -302,7 +300,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         values: Vec<JsonNode<'b>>,
         key: &Result<RecordKey<'b>, RecordError>,
         payloads: Payloads<'_, 'b>,
-        on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
+        on_value: &mut dyn FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         for (nth, node) in values.into_iter().enumerate() {
             // A blank line of CSV has an index, but no row. A record with a schema is not CSV.
@@ -337,7 +335,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         key: &Result<RecordKey<'b>, RecordError>,
         nth: Option<usize>,
         payloads: Payloads<'_, 'b>,
-        on_value: &mut impl FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
+        on_value: &mut dyn FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         let topic = self.topic;
         let csv = self.csv.clone();

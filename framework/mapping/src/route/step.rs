@@ -126,10 +126,10 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         }
     }
 
-    #[inline]
+    #[inline(never)]
     pub(super) fn for_each_step(
         &self,
-        on_step: &mut impl FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_step: &mut dyn FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
     ) -> RecordResult {
         if self.matched.is_empty() && !self.misses.iter().any(|miss| self.settles_event(miss)) {
             let is_outside_filter = !self.misses.is_empty();
@@ -259,7 +259,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         mapping: &Mapping<T>,
         value: &Document<'b>,
         path: &[String],
-        step: &mut impl FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
+        step: &mut dyn FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
     ) -> RecordResult {
         let reject = |error| Box::new(mapping.reject(self.record, error, None));
         let Some(rows) = value.json_at(path).map_err(reject)? else {
@@ -293,7 +293,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         &self,
         mapping: &Mapping<T>,
         value: &Document<'b>,
-        step: &mut impl FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
+        step: &mut dyn FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
     ) -> RecordResult {
         let reject = |error| Box::new(mapping.reject(self.record, error, None));
         let delete = |row| (RowAction::Delete, row);
