@@ -67,53 +67,52 @@ impl StartupRetry<'_> {
     where
         F: Future<Output = Result<T, Failure>>,
     {
-        let began = Instant::now();
-        let mut attempts = 0;
+        let (began, mut failures) = (Instant::now(), 0);
         loop {
             // Without a timeout, a server that accepts a request and never answers would block the start with
             // no log line.
-            let answer = tokio::time::timeout(ATTEMPT_MAX, attempt()).await.unwrap_or_else(|_| {
-                Err(Failure::new(Class::Timeout, format!("no answer within {} s", ATTEMPT_MAX.as_secs())))
-            });
-            let failure = match (answer, self.live) {
-                (Ok(answer), live) => {
-                    if let Some(live) = live.filter(|_| attempts > 0) {
-                        for cause in [
-                            StallCause::Kafka,
-                            StallCause::Group,
-                            StallCause::Topic,
-                            StallCause::Database,
-                            StallCause::Table,
-                        ] {
-                            live.stall_table().clear_stall(&StallScope::Sink, cause, Instant::now());
-                        }
-                        tracing::info!(
-                            "{} answers after {:.1} s",
-                            service.name(),
-                            began.elapsed().as_secs_f64()
-                        );
-                    }
+            let failure = match tokio::time::timeout(ATTEMPT_MAX, attempt()).await {
+                Ok(Ok(answer)) => {
+                    self.report_answer(service, began, failures);
                     return Ok(answer);
                 }
-                (Err(failure), None) => return Err(failure),
-                (Err(failure), Some(live)) => match self.cause(service, failure.class) {
-                    Some(cause) => (failure, live, cause),
-                    None => return Err(failure),
-                },
+                Ok(Err(failure)) => failure,
+                Err(_) => no_answer(),
             };
 
-            let (failure, live, cause) = failure;
-            attempts += 1;
-            let kind = format!("{service:?} {:?} {:?}", failure.class, failure.sql_state);
-            live.raise_stall(
-                StallScope::Sink,
-                cause,
-                &kind,
-                &format!("waiting for {}: {failure}", service.name()),
-                "",
-            );
-            tokio::time::sleep(back_off(RETRY_DELAY, attempts)).await;
+            self.report_wait(service, failure)?;
+            failures += 1;
+            tokio::time::sleep(back_off(RETRY_DELAY, failures)).await;
         }
+    }
+
+    /// Ends the stall that earlier failures have raised.
+    fn report_answer(self, service: AwaitedService, began: Instant, failures: u32) {
+        let Some(live) = self.live.filter(|_| failures > 0) else { return };
+
+        for cause in
+            [StallCause::Kafka, StallCause::Group, StallCause::Topic, StallCause::Database, StallCause::Table]
+        {
+            live.stall_table().clear_stall(&StallScope::Sink, cause, Instant::now());
+        }
+        tracing::info!("{} answers after {:.1} s", service.name(), began.elapsed().as_secs_f64());
+    }
+
+    /// Raises a stall for a failure that is to be retried, and returns any other.
+    fn report_wait(self, service: AwaitedService, failure: Failure) -> Result<(), Failure> {
+        let Some((live, cause)) = self.live.zip(self.cause(service, failure.class)) else {
+            return Err(failure);
+        };
+
+        let kind = format!("{service:?} {:?} {:?}", failure.class, failure.sql_state);
+        live.raise_stall(
+            StallScope::Sink,
+            cause,
+            &kind,
+            &format!("waiting for {}: {failure}", service.name()),
+            "",
+        );
+        Ok(())
     }
 
     /// Returns the stall cause to report while a failure is retried, or `None` if retrying cannot help.
@@ -134,4 +133,8 @@ impl StartupRetry<'_> {
             _ => None,
         }
     }
+}
+
+fn no_answer() -> Failure {
+    Failure::new(Class::Timeout, format!("no answer within {} s", ATTEMPT_MAX.as_secs()))
 }
