@@ -1,9 +1,10 @@
 //! Items that only oncesink's own crates need. They may change in any version.
 
 pub use oncesink_engine::internal::{
-    Decision, DeliveryGuarantee, Explanation, FailureCause, PartitionTail, TopicIdSupport, command_hints,
-    config, custom_sink, entries, host_name, http, id_paths, kafka, letters, manual, members, metrics, names,
-    observer, read_text, refuse_swapped, rehearse, relay, schemas, sink, store, tables, unknown_fields,
+    Decision, DeliveryGuarantee, Explanation, FailureCause, PartitionTail, TopicIdSupport, attempt,
+    command_hints, config, custom_sink, entries, host_name, http, id_paths, kafka, letters, manual, members,
+    metrics, names, observer, read_text, refuse_swapped, rehearse, relay, schemas, sink, store, tables,
+    unknown_fields,
 };
 #[cfg(feature = "mysql")]
 pub use oncesink_mysql::internal as mysql;

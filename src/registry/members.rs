@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use oncesink::internal::members::{Membership, TableRequest, open_named_on};
 use oncesink::internal::store::StoredSinkName;
 use oncesink::internal::tables::{RecordedKeys, target_tables};
+use oncesink::store::Store;
 use oncesink::{Failure, OperableStore, Sink};
 
 /// Reads what the sink has recorded about its tables, which is nothing before `migrate` has run.
-pub(super) async fn membership<S: OperableStore>(store: &S) -> Result<Membership, Failure> {
+pub(super) async fn membership(store: &impl Store) -> Result<Membership, Failure> {
     let Some(tables) = store.tables() else { return Ok(Membership::default()) };
     match tables.membership().await {
         // The check of oncesink's own tables reports what is wrong with them.
@@ -37,8 +38,13 @@ pub(super) async fn used_tables<S: OperableStore>(
     Ok(membership(store).await?.in_use.into_keys().chain(fixed).collect())
 }
 
-/// Returns a sink with the members of its patterns. Their keys are not checked, because a reset can accept
-/// others.
+/// Returns the request that opens all members. Their keys are not checked, because a reset can accept others.
+pub(super) async fn request_for_members(store: &impl Store) -> Result<TableRequest, Failure> {
+    let membership = Membership { keys: RecordedKeys::default(), ..membership(store).await? };
+    Ok(TableRequest::of_members(membership))
+}
+
+/// Returns a sink with the members of its patterns.
 pub(crate) async fn with_members<S: OperableStore, K: Sink<S>>(
     store: &S,
     sink: K,
@@ -48,14 +54,6 @@ pub(crate) async fn with_members<S: OperableStore, K: Sink<S>>(
         return Ok(sink);
     }
 
-    let membership = Membership { keys: RecordedKeys::default(), ..membership(store).await? };
-    with_tables(store, &sink, &TableRequest::of_members(membership)).await
-}
-
-pub(super) async fn with_tables<S: OperableStore, K: Sink<S>>(
-    store: &S,
-    sink: &K,
-    request: &TableRequest,
-) -> Result<K, Failure> {
-    Ok(open_named_on(store, store.connect().await?, sink, request).await?.1)
+    let request = request_for_members(store).await?;
+    Ok(open_named_on(store, store.connect().await?, &sink, &request).await?.1)
 }

@@ -3,6 +3,7 @@
 
 mod connector;
 mod entry;
+mod inspection;
 pub(crate) mod members;
 mod preview;
 mod relay;
@@ -15,8 +16,8 @@ mod validate;
 use oncesink::config::{Config, SinkKind, SinkSection};
 
 use self::connector::AnyConnector;
-pub(crate) use self::connector::{InspectedTargets, Repetition};
 pub(crate) use self::entry::RegistryEntry;
+pub(crate) use self::inspection::{InspectedTargets, Repetition};
 pub(crate) use self::preview::{RecordOutcome, SampledRecords, TopicJudgement, TopicPreview};
 pub(crate) use self::relay::AnyRelay;
 use self::relay::RelaySupport;

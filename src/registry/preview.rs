@@ -1,10 +1,11 @@
 //! What a connector would do with sample records.
 
 use oncesink::config::{OnBadRecord, SinkSection};
+use oncesink::internal::attempt::OpenSink;
 use oncesink::internal::sink::RecordJudgement;
 use oncesink::plan::{Account, MappingSummary, Preview};
 use oncesink::tables::{Managed, TableAlteration};
-use oncesink::{BadRecord, Failure, OperableStore, Record, Sink, SinkError};
+use oncesink::{BadRecord, Failure, Record, SinkError};
 
 /// Sample records of a topic, and the names of the top-level fields in their values.
 pub(crate) struct SampledRecords<'r> {
@@ -36,8 +37,8 @@ pub(crate) struct TopicPreview {
 }
 
 /// Asks an opened sink what it would do with the records.
-pub(super) fn previewed<S: OperableStore, K: Sink<S>>(
-    opened: &K,
+pub(super) fn previewed(
+    opened: &dyn OpenSink,
     sink: &SinkSection,
     topic: &str,
     sampled: &SampledRecords<'_>,
@@ -45,11 +46,11 @@ pub(super) fn previewed<S: OperableStore, K: Sink<S>>(
     let (managed, foreseen) = (opened.managed(topic), opened.foresee(&sampled.records)?);
     let (opened, alterations) = foreseen
         .as_ref()
-        .map_or((opened, Vec::new()), |foreseen| (&foreseen.sink, foreseen.alterations.clone()));
+        .map_or((opened, Vec::new()), |foreseen| (&*foreseen.sink, foreseen.alterations.clone()));
     let fields: Vec<&str> = sampled.fields.iter().map(String::as_str).collect();
 
     let becomes = sampled.records.iter().map(|record| {
-        let outcome = previews::<S, K>(opened, record)?;
+        let outcome = previews(opened, record)?;
         Ok(match (refusal(sink, record), outcome) {
             (Some(bad), _) => Err(bad),
             (None, outcome) => outcome.map_err(|bad| with_unsaved_headers(sink, record, bad)),
@@ -60,7 +61,7 @@ pub(super) fn previewed<S: OperableStore, K: Sink<S>>(
         managed,
         alteration_warnings: alterations
             .iter()
-            .filter_map(|one| Some(opened.built_in().alteration_warning(one)?.to_string()))
+            .filter_map(|one| Some(opened.facts().alteration_warning(one)?.to_string()))
             .collect(),
         alterations,
         target: opened.target(topic),
@@ -78,20 +79,20 @@ pub(crate) struct TopicJudgement {
 }
 
 /// Asks an opened sink for all problems of the records, as if it had made its changes to its tables.
-pub(super) fn judged<S: OperableStore, K: Sink<S>>(
-    opened: &K,
+pub(super) fn judged(
+    opened: &dyn OpenSink,
     sink: &SinkSection,
     topic: &str,
     records: &[Record<'_>],
 ) -> Result<TopicJudgement, SinkError> {
     let foreseen = opened.foresee(records)?;
-    let opened = foreseen.as_ref().map_or(opened, |foreseen| &foreseen.sink);
+    let opened = foreseen.as_ref().map_or(opened, |foreseen| &*foreseen.sink);
 
     let by_preview = |record| {
-        let outcome = previews::<S, K>(opened, record)?;
+        let outcome = previews(opened, record)?;
         Ok(outcome.map_or_else(RecordJudgement::from, |rows| RecordJudgement::good(!rows.is_empty())))
     };
-    let mut judgements = match opened.built_in().judge(topic, records) {
+    let mut judgements = match opened.facts().judge(topic, records) {
         Some(judgements) => judgements,
         None => records.iter().map(by_preview).collect::<Result<_, SinkError>>()?,
     };
@@ -110,10 +111,7 @@ pub(super) fn judged<S: OperableStore, K: Sink<S>>(
 }
 
 /// Returns the rows of a record, or why it is bad. Fails if the sink cannot tell.
-fn previews<S: OperableStore, K: Sink<S>>(
-    opened: &K,
-    record: &Record<'_>,
-) -> Result<RecordOutcome, SinkError> {
+fn previews(opened: &dyn OpenSink, record: &Record<'_>) -> Result<RecordOutcome, SinkError> {
     match opened.previews(record) {
         Ok(rows) => Ok(Ok(rows)),
         Err(SinkError::Bad(bad)) => match bad.into_iter().next() {

@@ -19,9 +19,11 @@ pub(crate) use self::sink::erase;
 pub use self::sink::{ErasedConfig, OpenSink};
 pub(crate) use self::store::ErasedSessionId;
 pub use self::store::{ErasedHandle, ErasedStore};
+use crate::model::error::{Failure, SinkError};
+use crate::model::members::TableRequest;
 use crate::model::sink::Sink;
 use crate::model::store::Store;
-use crate::runtime::writer::ConfigSource;
+use crate::runtime::writer::{ConfigSource, open_named_erased};
 
 /// A store, and the configuration of the sink that writes to it.
 #[derive(Clone)]
@@ -41,6 +43,41 @@ impl ErasedConnector {
         timeout: Duration,
     ) -> Self {
         Self { store: Arc::new(ErasedStore::new(store)), config: ErasedConfig::new::<S, K>(config, timeout) }
+    }
+
+    /// Begins a transaction in a new session, for the statements of the sink.
+    ///
+    /// # Errors
+    /// Returns the failure of the store.
+    pub async fn begin(&self) -> Result<ErasedHandle, Failure> {
+        self.store.begin(self.store.connect().await?, self.config.connector.statements).await
+    }
+
+    /// Opens the sink in a new transaction, which the caller must roll back.
+    ///
+    /// # Errors
+    /// Returns the error of the configuration, the store or the sink.
+    pub async fn open(&self, topics: &[String]) -> Result<(ErasedHandle, Box<dyn OpenSink>), SinkError> {
+        let (config, mut tx) = (self.config.read()?, self.begin().await?);
+        match config.open(None, topics, &mut tx).await {
+            Ok(sink) => Ok((tx, sink)),
+            Err(error) => {
+                self.store.rollback(tx).await;
+                Err(error)
+            }
+        }
+    }
+
+    /// Opens further tables for the patterns of a sink, in a new session.
+    ///
+    /// # Errors
+    /// Returns the failure of the sink or the store.
+    pub async fn open_named(
+        &self,
+        sink: &dyn OpenSink,
+        request: &TableRequest,
+    ) -> Result<Box<dyn OpenSink>, Failure> {
+        Ok(open_named_erased(&self.store, self.store.connect().await?, sink, request).await?.1)
     }
 }
 
