@@ -10,6 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::model::decision::Explanation;
 use crate::model::error::{Class, Failure};
 use crate::model::position::StartPolicy;
 use crate::model::recorded_keys::RecordedKeys;
@@ -89,7 +90,7 @@ pub struct TableRequest {
     pub membership: Membership,
     pub accepted_rows: AcceptedRows,
     /// The tables that were to be created, each with the explanation in case it is still missing.
-    pub uncreated: BTreeMap<String, String>,
+    pub uncreated: BTreeMap<String, Explanation>,
 }
 
 impl TableRequest {
@@ -118,7 +119,7 @@ pub struct JoiningTable {
 }
 
 /// The statement that creates a missing table, or the name of the table and why there is none.
-pub type TableCreation = Result<TableAlteration, (String, String)>;
+pub type TableCreation = Result<TableAlteration, (String, Explanation)>;
 
 /// Returns whether the target of a topic, or a stored value that ends with it, has a table pattern.
 pub fn has_pattern(target: &str) -> bool {
@@ -224,17 +225,19 @@ impl TableAdmission {
             let (table, why) = match creation {
                 Err(refusal) => refusal,
                 Ok(alteration) if remaining == 0 => {
-                    (alteration.table, format!("the sink already uses {CREATED_MAX} tables"))
+                    (alteration.table, format!("the sink already uses {CREATED_MAX} tables").into())
                 }
                 Ok(alteration) => {
                     let why = match tables.alter(&alteration).await {
-                        Ok(()) => "the database accepted the statement, but does not show the table".into(),
+                        Ok(()) => {
+                            "the database accepted the statement, but does not show the table".to_owned()
+                        }
                         Err(failure) if ends_by_itself(&failure) => {
                             return Err(failure.context(&alteration.line()));
                         }
                         Err(failure) => failure.message,
                     };
-                    (alteration.table, why)
+                    (alteration.table, why.into())
                 }
             };
             self.request.uncreated.insert(table, why);

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use oncesink_engine::Record;
+use oncesink_engine::internal::Explanation;
 use oncesink_engine::internal::members::TableCreation;
 
 use super::RequiredTableLayout;
@@ -53,7 +54,7 @@ fn creation<T: Table>(required: RequiredTableLayout<'_, T>) -> Option<TableCreat
     let RequiredTableLayout { mapping, layout, .. } = required;
     let factory = mapping.table_factory?;
 
-    let checked = layout.and_then(|layout| {
+    let checked = layout.map_err(Explanation::from).and_then(|layout| {
         let (alteration, table) = mapping.alteration(&layout, factory);
         mapping.refusal(&layout, factory).map_or(Ok(()), Err)?;
         factory.recompile(mapping, mapping.section.clone(), Arc::new(table))?;

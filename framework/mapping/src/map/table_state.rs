@@ -23,7 +23,7 @@ pub(crate) enum TableState {
 #[derive(Debug)]
 pub(crate) enum TableObstacle {
     /// It has never been a member, and does not exist. The text says why the sink has not created it.
-    Missing(Option<String>),
+    Missing(Option<Explanation>),
     /// It has never been a member, and the account cannot know whether it has rows that a record deletes.
     Hidden,
     /// It is a member, and no longer exists.

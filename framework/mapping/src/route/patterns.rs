@@ -167,7 +167,10 @@ impl<T: Table> Mapping<T> {
                 Ok(name) => missing(format!("table {} is not one that the sink has written", name.display())),
                 Err(error) => error,
             },
-            Some(TableObstacle::Missing(why)) => missing(describe_missing_table(&table, why.as_deref())),
+            Some(TableObstacle::Missing(why)) => RecordError {
+                decision: why.as_ref().and_then(|why| why.decision),
+                ..missing(describe_missing_table(&table, why.as_ref().map(|why| why.text.as_str())))
+            },
             Some(TableObstacle::Hidden) => missing(format!(
                 "table {table} does not exist, or is not visible to this user. Grant the privileges on it or on its \
                  database. If it is missing, {} prints the statement that creates it",
