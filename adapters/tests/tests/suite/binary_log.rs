@@ -245,7 +245,7 @@ async fn ten_crashes_of_mysql_need_no_operator_and_a_lagging_replica_ends_equal(
 
 /// Runs the query of the recipe, and returns the rows that differ between its isolation levels.
 async fn locked_offset_rows(server: &MysqlServer, database: &Database) -> Vec<Vec<String>> {
-    let page = Page::read("CHANGELOG.md");
+    let page = Page::read("docs/operations/earlier-builds.md");
     let recipe = page.blocks("sql").into_iter().find(|block| block.contains("READ UNCOMMITTED"));
     let uncommitted = format!("USE {}; {}", database.name(), recipe.expect("the query").trim());
     let committed = uncommitted.replace("READ UNCOMMITTED", "READ COMMITTED");
