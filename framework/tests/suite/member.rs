@@ -215,6 +215,21 @@ impl Member {
         }
     }
 
+    /// Starts a partition at an offset that the log does not have. If the broker says so before the seek that
+    /// ends the start, the start is refused, and is repeated as the supervisor would repeat it.
+    pub(crate) async fn start_fetching_out_of_range(&mut self, partition: i32, offset: i64) {
+        for _ in 0..20 {
+            let start = self.fetch_start(partition, offset);
+            self.handle.send(ConsumerCommand::Assign(vec![start]));
+            match self.next_event().await {
+                ConsumerEvent::Positioned { .. } => return,
+                ConsumerEvent::Refused { reason, .. } if reason.contains("cannot seek") => {}
+                other => panic!("expected a position, got {other:?}"),
+            }
+        }
+        panic!("every start was refused");
+    }
+
     pub(crate) async fn start_fetching_at(&mut self, partition: i32, offset: i64) {
         let start = self.fetch_start(partition, offset);
         self.start_fetching(vec![start]).await;

@@ -155,8 +155,8 @@ async fn out_of_range_start_fails_only_its_own_partition() {
     let mut member = Member::join(kafka, &topic, &unique("group"));
     member.wait_for_assignment(2).await;
 
-    let starts = vec![member.fetch_start(0, 5000), member.fetch_start(1, 0)];
-    member.start_fetching(starts).await;
+    member.start_fetching_at(1, 0).await;
+    member.start_fetching_out_of_range(0, 5000).await;
     let mut items = member.read_until(PolledItem::is_broken).await;
     if !items.iter().any(|item| item.is_end(1, 10)) {
         items.extend(member.read_until(|item| item.is_end(1, 10)).await);
