@@ -2,7 +2,7 @@
 //! bugs fails the scenario that is meant to find it. The kit also reports declarations, skipped scenarios and
 //! panics accurately.
 //!
-//! The tests use SQLite and need no server. To see the reports, run `cargo test -p oncesink --test suite --
+//! The tests use SQLite and need no server. To see the reports, run `cargo test --test framework_suite --
 //! --include-ignored --nocapture sabotage::`.
 
 use std::sync::Arc;
