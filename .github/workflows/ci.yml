@@ -27,6 +27,8 @@ jobs:
       - uses: actions/checkout@v6
       - uses: ./.github/actions/test-tools
       - run: .ci/run
+        env:
+          ONCESINK_CI_SECONDS: 6600
       - if: failure()
         uses: actions/upload-artifact@v7
         with:
