@@ -33,7 +33,7 @@ pub enum Mysql {}
 
 #[async_trait]
 impl Database for Mysql {
-    const TABLE_FACTORY: TableFactory<Table> = catalog::declared::TABLE_FACTORY;
+    const TABLE_FACTORY: TableFactory = catalog::declared::TABLE_FACTORY;
     type Tx = Tx;
     type Table = Table;
     type Plan = BatchChanges;

@@ -30,7 +30,7 @@ pub enum Postgres {}
 
 #[async_trait]
 impl Database for Postgres {
-    const TABLE_FACTORY: TableFactory<Table> = catalog::declared::TABLE_FACTORY;
+    const TABLE_FACTORY: TableFactory = catalog::declared::TABLE_FACTORY;
     type Tx = Tx;
     type Table = Table;
     type Plan = EncodedBatch;

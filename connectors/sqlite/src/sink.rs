@@ -28,7 +28,7 @@ pub enum Sqlite {}
 
 #[async_trait]
 impl Database for Sqlite {
-    const TABLE_FACTORY: TableFactory<Table> = catalog::declared::TABLE_FACTORY;
+    const TABLE_FACTORY: TableFactory = catalog::declared::TABLE_FACTORY;
     type Tx = Tx;
     type Table = Table;
     type Plan = BatchChanges;

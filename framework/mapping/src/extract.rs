@@ -14,7 +14,7 @@ use oncesink_engine::internal::sink::RecordJudgement;
 use oncesink_engine::{Account, BadRecord, Failure, Reason, Record};
 
 use self::times::TimeOutput;
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::config::exclusions::Root;
 use crate::config::{TableMappingSection, WriteMode, check_compatible};
 use crate::convert::{ColumnConverter, ConversionContext, ValueProducerKind, no_non_finite};
@@ -68,7 +68,7 @@ pub struct Selection {
 }
 
 impl Selection {
-    fn compile(&self) -> Result<TableRoute<ValueTable>, String> {
+    fn compile(&self) -> Result<TableRoute, String> {
         let mut section = self.section.clone();
         if section.write_mode == WriteMode::Skip {
             return Ok(TableRoute::Skip(section.when));
@@ -100,9 +100,9 @@ impl Selection {
             insertable: true,
             updatable: true,
         });
-        let table = ValueTable { name: self.name.clone(), columns: columns.collect(), times };
+        let table = Arc::new(ValueTable { name: self.name.clone(), columns: columns.collect(), times });
 
-        let mut mapping = Mapping::of(section, Arc::new(table))?;
+        let mut mapping = Mapping::compile(section, Arc::clone(&table) as _).map_err(|why| why.text)?;
         mapping.unlisted_csv_fields.clone_from(&self.unlisted_csv_fields);
         mapping.optional.retain(|index| Some(*index) != self.stays_missing);
         mapping.placeholder_columns.extend(self.optional_time.map(|index| (index, true)));
@@ -117,7 +117,7 @@ impl Selection {
         for (index, (converter, (_, kind))) in mapping.converters.iter_mut().zip(values).enumerate() {
             converter.times = converter.times.or(units[index]);
             (converter.class, converter.takes_any) = match kind {
-                _ if mapping.table.times[index].is_some() => (Class::Instant, false),
+                _ if table.times[index].is_some() => (Class::Instant, false),
                 ValueKind::Any => (Class::Text, true),
                 ValueKind::Bytes => (Class::Bytes, true),
                 ValueKind::Number => (Class::Decimal, false),
@@ -137,7 +137,7 @@ impl Selection {
     }
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns whether the mapping was compiled from a [`Selection`], and not for a real table.
     pub(crate) fn is_selection(&self) -> bool {
         self.converters.last().is_some_and(|converter| converter.takes_any)
@@ -213,7 +213,7 @@ pub trait RowConsumer {
 
 /// Reads the configured values from the records of some topics.
 #[derive(Debug, Default)]
-pub struct Extractor(TopicMappings<ValueTable>);
+pub struct Extractor(SinkMappings);
 
 impl Extractor {
     /// Adds a topic with its sections.
@@ -290,7 +290,7 @@ pub enum Extracted<'b> {
 
 /// The values that one section has found in a record, or in one element of its `rows`.
 pub struct ExtractedRow<'s, 'b> {
-    step: &'s RowStep<'s, 'b, ValueTable>,
+    step: &'s RowStep<'s, 'b>,
     row: &'s RowBuilder<'b>,
 }
 
@@ -335,7 +335,7 @@ impl<'b> ExtractedRow<'_, 'b> {
     pub fn value(&self, index: usize) -> Result<Extracted<'b>, ConversionError> {
         let Some(cell) = self.row.cells[index] else { return Ok(Extracted::Missing) };
         let converter = &self.step.mapping.converters[index];
-        if let Some(output) = self.step.mapping.table.times[index]
+        if let Some(output) = self.step.mapping.table.downcast::<ValueTable>().times[index]
             && let Some((raw, form)) = converter.json_and_form(cell, self.row.arena)
         {
             return Ok(Extracted::Bytes(

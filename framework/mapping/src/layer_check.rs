@@ -2,7 +2,7 @@
 
 /// The modules from the lowest to the highest. A record is decoded, routed, built into rows and batched.
 const LAYERS: &str = "value dialect table decode convert typed config statement declared map route row batch \
-    replica origin extract preview verify ddl sink offline internal plan layer_check";
+    replica origin extract preview verify ddl typed_mappings sink offline internal plan layer_check";
 
 #[test]
 fn imports_point_only_downwards() {

@@ -23,6 +23,7 @@ mod sink;
 pub mod statement;
 mod table;
 mod typed;
+mod typed_mappings;
 pub mod value;
 mod verify;
 

@@ -2,7 +2,7 @@
 
 use oncesink_engine::{Failure, Origin, Record};
 
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::decode::arena::RecordArena;
 use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
@@ -10,7 +10,7 @@ use crate::map::source::ColumnSource;
 use crate::route::step::RowAction;
 use crate::row::groups::RowGroups;
 use crate::row::records::RecordReader;
-use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::column::AcceptedValueKind;
 
 /// A table whose rows store the partition and offset of the record that they came from.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,7 +53,7 @@ pub struct ProducedTableRows {
 }
 
 impl ProducedTableRows {
-    fn add_row<T: Table>(&mut self, mapping: &Mapping<T>, has_value: impl Fn(usize) -> bool) {
+    fn add_row(&mut self, mapping: &Mapping, has_value: impl Fn(usize) -> bool) {
         let columns = mapping.real_table().columns();
         self.rows += 1;
         self.values.resize(columns.len(), 0);
@@ -91,7 +91,7 @@ pub trait FindRowsByOffset: Sync {
     ) -> Result<Vec<ProducedRows>, Failure>;
 }
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Returns the columns that name the record of each row. Returns `None` unless both the partition and the
     /// offset are stored as numbers.
     pub fn origin(&self, topic: &str) -> Option<Origin> {
@@ -171,7 +171,7 @@ impl<T: Table> TopicMappings<T> {
     }
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// See [`FindRowsByOffset::offset_keys`].
     pub(crate) fn offset_keys(&self) -> Vec<OffsetKey> {
         if self.is_statement() || !self.is_open() {

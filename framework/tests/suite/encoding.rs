@@ -41,9 +41,10 @@ fn cells<T: Table>(mappings: &TopicMappings<T>, batch: &Batch) -> Option<Vec<Opt
 
 /// Returns mappings for the same table that give the connector only JSON, and no typed values.
 fn untyped<T: Table>(typed: &TopicMappings<T>, options: &Value) -> TopicMappings<T> {
-    let mapping = Mapping::of(section(options), Arc::clone(&typed.targets()[0].table)).unwrap();
+    let mapping =
+        Mapping::without_typed_values(section(options), Arc::clone(&typed.targets()[0].table)).unwrap();
     let mut mappings = TopicMappings::default();
-    mappings.add(TOPIC, mapping.without_typed_values());
+    mappings.add(TOPIC, mapping);
     mappings
 }
 

@@ -2,7 +2,9 @@
 //! assumes MySQL and the character set utf8mb4.
 
 use oncesink_sql::internal::dialect::MYSQL;
-use oncesink_sql::internal::offline::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
+use oncesink_sql::internal::offline::{
+    DeclarableTable, DeclaredTable, DeclaredType, OfflineConnector, TableFactory,
+};
 use oncesink_sql::plan::AcceptedValueKind;
 
 use super::{Table, UniqueIndex};
@@ -12,14 +14,20 @@ use crate::value::WireType;
 /// The MySQL type rules for commands that map records without a database.
 pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;
 
-pub(crate) const TABLE_FACTORY: TableFactory<Table> = TableFactory { dialect: &MYSQL, table, extended };
+pub(crate) const TABLE_FACTORY: TableFactory = TableFactory::new::<Table>(&MYSQL);
 
-fn extended(table: &Table, more: Table) -> Table {
-    let mut table = table.clone();
-    table.columns.extend(more.columns);
-    table.kinds.extend(more.kinds);
-    table.wire_types.extend(more.wire_types);
-    table
+impl DeclarableTable for Table {
+    fn declared(declared: &DeclaredTable) -> Self {
+        table(declared)
+    }
+
+    fn extended(&self, more: Self) -> Self {
+        let mut table = self.clone();
+        table.columns.extend(more.columns);
+        table.kinds.extend(more.kinds);
+        table.wire_types.extend(more.wire_types);
+        table
+    }
 }
 
 fn table(declared: &DeclaredTable) -> Table {

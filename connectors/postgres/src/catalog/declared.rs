@@ -1,7 +1,9 @@
 //! Builds the description of a table from its declaration, without reading the catalog of a server.
 
 use oncesink_sql::internal::dialect::POSTGRES;
-use oncesink_sql::internal::offline::{DeclaredTable, DeclaredType, OfflineConnector, TableFactory};
+use oncesink_sql::internal::offline::{
+    DeclarableTable, DeclaredTable, DeclaredType, OfflineConnector, TableFactory,
+};
 
 use super::Table;
 use crate::types::{
@@ -12,18 +14,24 @@ use crate::value;
 /// The Postgres type rules for commands that map records without a database.
 pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;
 
-pub(crate) const TABLE_FACTORY: TableFactory<Table> = TableFactory { dialect: &POSTGRES, table, extended };
+pub(crate) const TABLE_FACTORY: TableFactory = TableFactory::new::<Table>(&POSTGRES);
 
-fn extended(table: &Table, more: Table) -> Table {
-    let mut table = table.clone();
-    for mut types in more.parameter_types {
-        types.first_column += table.columns.len();
-        table.parameter_types.push(types);
+impl DeclarableTable for Table {
+    fn declared(declared: &DeclaredTable) -> Self {
+        table(declared)
     }
 
-    table.columns.extend(more.columns);
-    table.types.extend(more.types);
-    table
+    fn extended(&self, more: Self) -> Self {
+        let mut table = self.clone();
+        for mut types in more.parameter_types {
+            types.first_column += table.columns.len();
+            table.parameter_types.push(types);
+        }
+
+        table.columns.extend(more.columns);
+        table.types.extend(more.types);
+        table
+    }
 }
 
 fn table(declared: &DeclaredTable) -> Table {

@@ -14,8 +14,8 @@ use std::ops::Range;
 use super::VerifiableDatabase;
 use super::model::TableModel;
 use super::values::ColumnMatchRule;
+use crate::plan::AcceptedValueKind;
 use crate::plan::capability::Class;
-use crate::plan::{AcceptedValueKind, Table};
 
 /// A column that the comparison reads.
 #[derive(Clone, Debug)]
@@ -59,7 +59,7 @@ pub(super) struct ComparisonLayout {
 }
 
 impl ComparisonLayout {
-    pub(super) fn new<D: VerifiableDatabase>(model: &TableModel<D::Table>, plans_repair: bool) -> Self {
+    pub(super) fn new<D: VerifiableDatabase>(model: &TableModel, plans_repair: bool) -> Self {
         let columns = model.table().columns();
         let written = Vec::from_iter((0..columns.len()).filter(|index| model.is_compared(*index)));
         let index_of = |name: &String| columns.iter().position(|column| column.name == *name);
@@ -131,11 +131,7 @@ fn without(indexes: &[usize], excluded: &[usize]) -> Vec<usize> {
 }
 
 /// Returns the best identity that a table has, and the indexes of its columns.
-fn choose_identity<T: Table>(
-    model: &TableModel<T>,
-    written: &[usize],
-    primary_key: &[usize],
-) -> (Identity, Vec<usize>) {
+fn choose_identity(model: &TableModel, written: &[usize], primary_key: &[usize]) -> (Identity, Vec<usize>) {
     if model.is_keyed() {
         return (Identity::Key, model.key.clone());
     }
@@ -172,7 +168,7 @@ fn choose_identity<T: Table>(
 }
 
 /// Returns how the expected value of a column is compared with the stored one.
-fn match_rule<T: Table>(model: &TableModel<T>, index: usize) -> ColumnMatchRule {
+fn match_rule(model: &TableModel, index: usize) -> ColumnMatchRule {
     let table = model.table();
     let collecting = &model.destination.collecting;
     if let Some(column) = collecting.get(&index) {

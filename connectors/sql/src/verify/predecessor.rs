@@ -20,7 +20,6 @@ use super::history::{PartitionHistory, length};
 use super::model::TableModel;
 use super::report::VerificationGap;
 use crate::offsets::history::{ConsumedRange, GroupHistory};
-use crate::plan::Table;
 
 /// The consumer group that has written the tables so far.
 #[derive(Debug)]
@@ -115,7 +114,7 @@ impl Predecessor {
     }
 
     /// Returns the causes for which the group may have written rows that the replay lacks.
-    pub(super) fn causes<T: Table>(&self, model: &TableModel<T>) -> Causes {
+    pub(super) fn causes(&self, model: &TableModel) -> Causes {
         let mut causes = Causes::default();
         for (place, offsets) in &self.unstable {
             if *offsets > 0 && model.destination.topics.contains(&*place.topic) {
@@ -130,7 +129,7 @@ impl Predecessor {
     }
 
     /// Returns a gap if the group has stopped, and may have fired triggers that a takeover would fire again.
-    pub(super) fn repeated_triggers<T: Table>(&self, model: &TableModel<T>) -> Option<VerificationGap> {
+    pub(super) fn repeated_triggers(&self, model: &TableModel) -> Option<VerificationGap> {
         if self.is_active || !model.seen.has_uncommitted_changes {
             return None;
         }

@@ -65,7 +65,7 @@ enum Sorting {
 }
 
 impl Sorting {
-    fn choose(table: &impl Table, layout: &ComparisonLayout) -> Self {
+    fn choose(table: &dyn Table, layout: &ComparisonLayout) -> Self {
         let is_integer = |column: &SelectedColumn| table.class(column.index) == Some(Class::Integer);
         match layout.identity_columns() {
             [] => Self::Unsorted,
@@ -78,7 +78,7 @@ impl Sorting {
 
 /// Returns the query that reads the expected and the stored rows, sorted by their identity.
 pub(super) fn sorted_rows<D: VerifiableDatabase>(
-    model: &TableModel<D::Table>,
+    model: &TableModel,
     scratch: &D::Table,
     layout: &ComparisonLayout,
 ) -> String {
@@ -99,7 +99,8 @@ pub(super) fn sorted_rows<D: VerifiableDatabase>(
     let expected =
         format!("SELECT {notes} AS notes, {violation} AS violation{values} FROM {}", scratch.sql());
 
-    let values = select_values::<D>(real, layout, keys, |address| format!("CAST({address} AS text)"));
+    let values =
+        select_values::<D>(real.downcast(), layout, keys, |address| format!("CAST({address} AS text)"));
     let stored = format!("SELECT NULL AS notes, NULL AS violation{values} FROM {}", real.sql());
 
     let by_keys =

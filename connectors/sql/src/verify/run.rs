@@ -24,7 +24,7 @@ use super::{VerifiableDatabase, VerifyRequest, scratch};
 use crate::TableSink;
 use crate::offsets::SqlStore;
 use crate::offsets::history::GroupHistory;
-use crate::plan::{ConfiguredTableMappings, Table};
+use crate::plan::ConfiguredTableMappings;
 
 /// The number of offsets that may be left for the replay within the snapshot. If the sink writes faster than
 /// the replay reads, more are left after the last round.
@@ -42,7 +42,7 @@ pub struct Verification<'r, D: VerifiableDatabase> {
     pub(super) logs: TopicRangeReader,
     pub(super) sink: TableSink<D, ConfiguredTableMappings>,
     pub(super) sources: Sources,
-    pub(super) tables: Vec<TableModel<D::Table>>,
+    pub(super) tables: Vec<TableModel>,
     pub(super) storage: Storage,
     pub(super) records: RecordCounts,
     pub(super) offsets_read: u64,
@@ -79,7 +79,7 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
         let sink = open_usable::<D>(&mut tx, request, &mut names).await?;
         let mut tables = models::<D>(&mut tx, request, &sink, &names).await?;
         if !store.is_replica() {
-            link_cascades::<D::Store, _>(&mut tx, &mut tables).await?;
+            link_cascades::<D::Store>(&mut tx, &mut tables).await?;
         }
 
         for name in &names {
@@ -235,7 +235,10 @@ impl<'r, D: VerifiableDatabase> Verification<'r, D> {
             Err(_) => Vec::new(),
         };
         self.is_outdated |= now.len() != self.tables.len()
-            || now.iter().zip(&self.tables).any(|(now, model)| !D::is_same(&now.table, model.table()));
+            || now
+                .iter()
+                .zip(&self.tables)
+                .any(|(now, model)| !D::is_same(now.table.downcast(), model.table().downcast()));
         Ok(!self.is_outdated)
     }
 
@@ -386,14 +389,14 @@ async fn models<D: VerifiableDatabase>(
     request: &VerifyRequest<'_>,
     sink: &TableSink<D, ConfiguredTableMappings>,
     topics: &BTreeSet<String>,
-) -> Result<Vec<TableModel<D::Table>>, Failure> {
+) -> Result<Vec<TableModel>, Failure> {
     let (mappings, mut models) = (sink.mappings(), Vec::new());
     let statements = BTreeSet::from_iter(topics.iter().flat_map(|topic| mappings.custom_sql(topic)));
     for destination in mappings.destinations() {
-        let rules = D::rules(tx, &destination.table).await?;
+        let rules = D::rules(tx, destination.table.downcast()).await?;
         let mut model = TableModel::new(models.len(), destination, rules, request.sink);
         if request.repair.is_some() {
-            model.objects = D::objects(tx, model.table()).await?;
+            model.objects = D::objects(tx, model.table().downcast()).await?;
         }
         statements.iter().for_each(|statement| model.note_statement(statement, D::DIALECT));
 

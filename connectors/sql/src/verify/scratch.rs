@@ -25,14 +25,19 @@ pub(super) struct ScratchTable<D: VerifiableDatabase> {
 impl<D: VerifiableDatabase> ScratchTable<D> {
     pub(super) async fn create(
         tx: &mut D::Tx,
-        model: &TableModel<D::Table>,
+        model: &TableModel,
         indexed: &[usize],
     ) -> Result<Self, Failure> {
         // Rolling back to this savepoint also releases the locks that reading the real table has taken.
         D::execute(tx, "SAVEPOINT oncesink_scratch").await?;
-        let table =
-            D::create(tx, D::TABLE_FACTORY.with_notes_column(model.table()), NAME, &model.rules, indexed)
-                .await;
+        let table = D::create(
+            tx,
+            D::TABLE_FACTORY.with_notes_column(model.table()).downcast_box(),
+            NAME,
+            &model.rules,
+            indexed,
+        )
+        .await;
         let doing = format!("creating a temporary table like {}", model.table().display());
 
         // Rows with the same columns share a statement, so a column is omitted only to get its default.

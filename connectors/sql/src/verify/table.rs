@@ -13,7 +13,6 @@ use super::scratch::ScratchTable;
 use super::tally::{Tally, Totals};
 use super::topics::is_outage;
 use super::{RowVisitor, VerifiableDatabase, query};
-use crate::plan::Table;
 
 /// What was loaded into a scratch table.
 #[derive(Default)]
@@ -62,7 +61,9 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
 
         let rows_if_equal = match needs_rows {
             true => None,
-            false => query::count_if_equal::<D>(tx, model.table(), &scratch.table, &layout).await?,
+            false => {
+                query::count_if_equal::<D>(tx, model.table().downcast(), &scratch.table, &layout).await?
+            }
         };
         if rows_if_equal.is_none() {
             let mut failure = None;
@@ -76,10 +77,11 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
 
         let examined = self.columns_to_examine(model);
         // If the role cannot read these columns, removing the scratch table makes the transaction usable again.
-        let empty = match query::empty_columns::<D>(tx, model.table(), &scratch.table, &examined).await {
-            Err(failure) if is_outage(&failure) => return Err(failure),
-            found => found.unwrap_or_default(),
-        };
+        let empty =
+            match query::empty_columns::<D>(tx, model.table().downcast(), &scratch.table, &examined).await {
+                Err(failure) if is_outage(&failure) => return Err(failure),
+                found => found.unwrap_or_default(),
+            };
         scratch.remove(tx).await?;
         records.bad += comparison.rejected_rows;
         records.replayed = records.replayed.saturating_sub(comparison.rejected_rows);
@@ -132,7 +134,7 @@ impl<D: VerifiableDatabase> Verification<'_, D> {
 
     /// Returns the unwritten columns for which it matters whether they hold data. Before a takeover, data in any
     /// of them suggests that the mapping is incomplete.
-    fn columns_to_examine(&self, model: &TableModel<D::Table>) -> Vec<usize> {
+    fn columns_to_examine(&self, model: &TableModel) -> Vec<usize> {
         let is_takeover = self.request.predecessor.is_some()
             && !model.destination.only_updates
             && model.seen.written.contains(&true);

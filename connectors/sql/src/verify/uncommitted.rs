@@ -13,7 +13,6 @@ use super::layout::Identity;
 use super::model::{RecordId, TableModel};
 use super::report::UncommittedPartition;
 use super::sources::Sources;
-use crate::plan::Table;
 
 /// The rows that the uncommitted records of each partition insert into one table.
 #[derive(Default)]
@@ -50,9 +49,9 @@ impl UncommittedRows {
 
     /// Returns the partitions that are ahead of their offsets. `has_other_effects` says whether a topic also
     /// writes something other than this table.
-    pub(super) fn finish<T: Table>(
+    pub(super) fn finish(
         self,
-        model: &TableModel<T>,
+        model: &TableModel,
         identity: Identity,
         causes: &Causes,
         sources: &Sources,

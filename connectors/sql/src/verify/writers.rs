@@ -13,7 +13,6 @@ use super::report::VerificationGap;
 use super::sources::Sources;
 use crate::offsets::writers::Writers;
 use crate::offsets::{Session, SqlStore};
-use crate::plan::Table;
 use oncesink_mapping::internal::replica::TableObject;
 
 /// What the internal tables say about other sources of rows.
@@ -36,9 +35,9 @@ impl OtherWriters {
     }
 
     /// Returns the causes for which a table can have rows or values that are not the sink's.
-    pub(super) fn causes<T: Table>(
+    pub(super) fn causes(
         &self,
-        model: &TableModel<T>,
+        model: &TableModel,
         sink: &SinkSection,
         sources: &Sources,
         owners: &TableOwners,
@@ -124,7 +123,7 @@ impl OtherWriters {
 }
 
 /// Notes the tables that share their rows, because the sink writes both a table and one of its partitions.
-pub(super) fn note_shared_partitions<T: Table>(models: &mut [TableModel<T>]) {
+pub(super) fn note_shared_partitions(models: &mut [TableModel]) {
     let (names, mut pairs) = (Vec::from_iter(models.iter().map(|model| model.table().display())), Vec::new());
     for (child, model) in models.iter().enumerate() {
         for object in model.table().objects() {

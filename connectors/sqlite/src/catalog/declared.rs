@@ -1,7 +1,7 @@
 //! Builds the description of a table from its declaration, without opening a database.
 
 use oncesink_sql::internal::dialect::SQLITE;
-use oncesink_sql::internal::offline::{DeclaredTable, OfflineConnector, TableFactory};
+use oncesink_sql::internal::offline::{DeclarableTable, DeclaredTable, OfflineConnector, TableFactory};
 use oncesink_sql::plan::AcceptedValueKind;
 
 use super::{Table, UniqueIndex};
@@ -10,14 +10,20 @@ use crate::types::ColumnType;
 /// The SQLite type rules for commands that map records without a database.
 pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;
 
-pub(crate) const TABLE_FACTORY: TableFactory<Table> = TableFactory { dialect: &SQLITE, table, extended };
+pub(crate) const TABLE_FACTORY: TableFactory = TableFactory::new::<Table>(&SQLITE);
 
-fn extended(table: &Table, more: Table) -> Table {
-    let mut table = table.clone();
-    table.columns.extend(more.columns);
-    table.kinds.extend(more.kinds);
-    table.defaults.extend(more.defaults);
-    table
+impl DeclarableTable for Table {
+    fn declared(declared: &DeclaredTable) -> Self {
+        table(declared)
+    }
+
+    fn extended(&self, more: Self) -> Self {
+        let mut table = self.clone();
+        table.columns.extend(more.columns);
+        table.kinds.extend(more.kinds);
+        table.defaults.extend(more.defaults);
+        table
+    }
 }
 
 fn table(declared: &DeclaredTable) -> Table {

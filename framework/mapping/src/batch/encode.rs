@@ -20,7 +20,7 @@ use crate::table::column::Table;
 
 /// A table with a write mode and a key. Topics that have all three in common are written together.
 #[derive(Debug)]
-pub struct WriteTarget<T> {
+pub struct WriteTarget<T: ?Sized> {
     /// The table.
     pub table: Arc<T>,
     /// How rows are written.
@@ -29,13 +29,14 @@ pub struct WriteTarget<T> {
     pub key: Vec<usize>,
 }
 
-/// The mappings of a sink's topics.
-#[derive(Debug)]
-pub struct TopicMappings<T> {
-    pub(crate) by_topic: BTreeMap<String, TopicRoutes<T>>,
-    targets: Vec<WriteTarget<T>>,
+/// The mappings of a sink's topics, whatever the type of their tables. A connector reaches these methods
+/// through its [`TopicMappings`](crate::plan::TopicMappings).
+#[derive(Debug, Default)]
+pub struct SinkMappings {
+    pub(crate) by_topic: BTreeMap<String, TopicRoutes>,
+    targets: Vec<WriteTarget<dyn Table>>,
     /// The mappings of each table, by the address of its definition.
-    by_table: HashMap<usize, Vec<TableUser<T>>>,
+    by_table: HashMap<usize, Vec<TableUser>>,
     /// Whether an update of a row that the batch has deleted is sent to the database, instead of being
     /// reported at once. A database may reject the delete, and the update is then valid.
     pub(crate) leaves_missing_rows_to_database: bool,
@@ -47,36 +48,24 @@ pub struct TopicMappings<T> {
 
 /// A mapping that writes to a table.
 #[derive(Debug)]
-struct TableUser<T> {
+struct TableUser {
     topic: String,
-    mapping: Arc<Mapping<T>>,
+    mapping: Arc<Mapping>,
     /// The index of its target, if it is the only mapping of its topic. Other such topics can share that.
     shared_target: Option<usize>,
 }
 
-impl<T> Default for TopicMappings<T> {
-    fn default() -> Self {
-        Self {
-            by_topic: BTreeMap::new(),
-            targets: Vec::new(),
-            by_table: HashMap::new(),
-            leaves_missing_rows_to_database: false,
-            alteration_warnings: BTreeMap::new(),
-            added_columns: BTreeMap::new(),
-        }
-    }
-}
-
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Adds a topic with a single table mapping.
-    pub fn add(&mut self, topic: &str, mapping: Mapping<T>) {
+    #[cfg(test)]
+    pub(crate) fn add(&mut self, topic: &str, mapping: Mapping) {
         self.add_sections(topic, vec![mapping.into()]);
     }
 
     /// Adds a topic with all its table mappings. Targets are written in the order of their indices, so a
     /// topic with several mappings does not share targets with other topics.
-    pub(crate) fn add_sections(&mut self, topic: &str, sections: Vec<TableRoute<T>>) {
-        let (mut targets, mut earlier) = (Vec::new(), HashMap::<usize, Vec<(&Mapping<T>, usize)>>::new());
+    pub(crate) fn add_sections(&mut self, topic: &str, sections: Vec<TableRoute>) {
+        let (mut targets, mut earlier) = (Vec::new(), HashMap::<usize, Vec<(&Mapping, usize)>>::new());
         for section in &sections {
             let Some(mapping) = section.mapping() else {
                 targets.push(usize::MAX);
@@ -111,7 +100,7 @@ impl<T: Table> TopicMappings<T> {
     }
 
     /// Tells a new mapping and those of the other topics if they write the same table.
-    fn add_user(&mut self, new: TableUser<T>) {
+    fn add_user(&mut self, new: TableUser) {
         let users = self.by_table.entry(table_address(&new.mapping)).or_default();
         for other in users.iter().filter(|other| other.topic != new.topic) {
             other.mapping.surroundings.other_topic.get_or_init(|| new.topic.clone());
@@ -121,24 +110,23 @@ impl<T: Table> TopicMappings<T> {
     }
 
     /// Returns the mapping of a topic, or the first one if the topic has several.
-    pub fn of(&self, topic: &str) -> Option<&Mapping<T>> {
+    pub(crate) fn of(&self, topic: &str) -> Option<&Mapping> {
         self.topic(topic).ok()?.mappings().next()
     }
 
     /// Returns all mappings of a topic, or `None` if the topic is unknown. A pattern has those of its open
     /// tables.
-    pub(crate) fn all_of(&self, topic: &str) -> Option<Vec<&Mapping<T>>> {
-        let is_unopened =
-            |mapping: &Mapping<T>| mapping.section.table_pattern().is_some() && !mapping.is_open();
+    pub(crate) fn all_of(&self, topic: &str) -> Option<Vec<&Mapping>> {
+        let is_unopened = |mapping: &Mapping| mapping.section.table_pattern().is_some() && !mapping.is_open();
         Some(self.topic(topic).ok()?.mappings().filter(|mapping| !is_unopened(mapping)).collect())
     }
 
-    pub(crate) fn topic(&self, topic: &str) -> Result<&TopicRoutes<T>, Failure> {
+    pub(crate) fn topic(&self, topic: &str) -> Result<&TopicRoutes, Failure> {
         self.by_topic.get(topic).ok_or_else(|| not_opened(topic))
     }
 
     /// Returns the target tables of all topics.
-    pub fn targets(&self) -> &[WriteTarget<T>] {
+    pub(crate) fn targets(&self) -> &[WriteTarget<dyn Table>] {
         &self.targets
     }
 
@@ -156,7 +144,7 @@ impl<T: Table> TopicMappings<T> {
     /// Encodes a batch, and treats the keys in `same` as equal because the database does.
     ///
     /// # Errors
-    /// Returns the same errors as [`TopicMappings::encode`].
+    /// Returns the same errors as [`Self::encode`].
     pub fn encode_same(&self, batch: &Batch, same: &EqualKeys) -> Result<EncodedBatch, SinkError> {
         self.encode_stages(batch, same, Staging::Shared)
     }
@@ -164,7 +152,7 @@ impl<T: Table> TopicMappings<T> {
     /// Encodes each record of a batch as changes of its own, in the order of the records.
     ///
     /// # Errors
-    /// Returns the same errors as [`TopicMappings::encode`].
+    /// Returns the same errors as [`Self::encode`].
     pub fn encode_by_record(&self, batch: &Batch) -> Result<EncodedBatch, SinkError> {
         self.encode_stages(batch, &EqualKeys::default(), Staging::ByRecord)
     }
@@ -187,8 +175,8 @@ impl<T: Table> TopicMappings<T> {
     fn encode_parts<'m>(
         &'m self,
         batch: &Batch,
-        mut stages: StageBuilder<'m, T>,
-    ) -> Result<StageBuilder<'m, T>, Failure> {
+        mut stages: StageBuilder<'m>,
+    ) -> Result<StageBuilder<'m>, Failure> {
         for (index, part) in batch.parts().iter().enumerate().filter(|(_, part)| !part.is_empty()) {
             stages.encode_part(self.topic(&part.topic_partition().topic)?, index, part);
         }
@@ -197,12 +185,12 @@ impl<T: Table> TopicMappings<T> {
 }
 
 /// Returns a number that is the same for all mappings of one table.
-pub(super) fn table_address<T: Table>(mapping: &Mapping<T>) -> usize {
+pub(super) fn table_address(mapping: &Mapping) -> usize {
     Arc::as_ptr(mapping.real_table()).addr()
 }
 
 /// Returns whether the rows of two mappings can be written together.
-fn are_alike<T: Table>(one: &Mapping<T>, other: &Mapping<T>) -> bool {
+fn are_alike(one: &Mapping, other: &Mapping) -> bool {
     Arc::ptr_eq(&one.table, &other.table)
         && (one.mode, &one.key, &one.merge) == (other.mode, &other.key, &other.merge)
         && one.needs_each_record() == other.needs_each_record()
@@ -264,7 +252,7 @@ fn not_opened(topic: &str) -> Failure {
 #[derive(Debug)]
 pub struct EncodedBatch {
     /// The changes in the order in which they must be written, each with the index of its target in
-    /// [`TopicMappings::targets`]. A target appears more than once if its records cannot be folded into one
+    /// [`TopicMappings::targets`](crate::plan::TopicMappings::targets). A target appears more than once if its records cannot be folded into one
     /// change per key.
     pub targets: Vec<(usize, Changes)>,
     /// The counts of written, deleted, skipped and collapsed records.

@@ -37,7 +37,6 @@ use crate::map::mapping::Mapping;
 use crate::map::merge::RowVersion;
 use crate::row::RowBuilder;
 use crate::row::groups::{RowGroup, RowGroups, RowPosition};
-use crate::table::column::Table;
 
 /// What a write does if its row does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,14 +59,14 @@ pub(crate) struct CountedRecord {
 }
 
 /// A *step* to fold into the change of its key. A step is one write or delete that a record asks for.
-pub(crate) struct FoldInput<'e, 'b, T> {
+pub(crate) struct FoldInput<'e, 'b> {
     pub(crate) key: &'e [u8],
     /// The record that the step comes from.
     pub(crate) from: RecordPosition,
     /// `None` if the record has other steps, in which case it counts as written even if this step is
     /// collapsed.
     pub(crate) counted: Option<CountedRecord>,
-    pub(crate) mapping: &'e Mapping<T>,
+    pub(crate) mapping: &'e Mapping,
     pub(crate) row: &'e RowBuilder<'b>,
     pub(crate) sequence: ChangeSequence,
     pub(crate) rules: &'e OrderRules,
@@ -157,7 +156,7 @@ enum FoldRule {
     All,
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns `None` if the mapping does not write by key.
     fn fold_rule(&self) -> Option<FoldRule> {
         match self.mode {
@@ -195,7 +194,7 @@ pub(crate) struct KeyFolder {
 
 impl KeyFolder {
     /// Returns `None` if the mapping does not write by key.
-    pub(crate) fn new<T: Table>(mapping: &Mapping<T>) -> Option<Self> {
+    pub(crate) fn new(mapping: &Mapping) -> Option<Self> {
         let rule = mapping.fold_rule()?;
         Some(Self { by_key: BytesMap::default(), deletes: mapping.group_for_deletes(), rule })
     }
@@ -212,9 +211,9 @@ impl KeyFolder {
 
     /// Folds a written row into the change of its key. The fold keeps only the position of the row, whose
     /// encoded cells are in `groups`. See [`Changes::spelled_columns`] for `spelled`.
-    pub(crate) fn put<T: Table>(
+    pub(crate) fn put(
         &mut self,
-        input: &FoldInput<'_, '_, T>,
+        input: &FoldInput<'_, '_>,
         row: RowPosition,
         if_missing: MissingRowAction,
         groups: &RowGroups,
@@ -253,9 +252,9 @@ impl KeyFolder {
     }
 
     /// Folds a delete into the change of its key. `cells` are the encoded values of the delete columns.
-    pub(crate) fn delete<T>(
+    pub(crate) fn delete(
         &mut self,
-        input: &FoldInput<'_, '_, T>,
+        input: &FoldInput<'_, '_>,
         cells: &[Option<Vec<u8>>],
         groups: &RowGroups,
         spelled: &[usize],
@@ -289,7 +288,7 @@ impl KeyFolder {
 
     /// Returns the net changes. They are sorted by key, so that transactions that write the same keys lock
     /// them in the same order.
-    pub(crate) fn finish<T: Table>(self, mapping: &Mapping<T>, groups: RowGroups) -> Changes {
+    pub(crate) fn finish(self, mapping: &Mapping, groups: RowGroups) -> Changes {
         let mut changes = Changes::empty(groups);
         changes.deleted_keys = self.deletes;
 
@@ -303,12 +302,7 @@ impl KeyFolder {
 impl NetChangeExtras {
     /// Returns the row to write: `last`, with the earlier rows' columns, the totals and the merged fields.
     #[inline]
-    fn final_row<T: Table>(
-        &mut self,
-        last: RowPosition,
-        mapping: &Mapping<T>,
-        changes: &mut Changes,
-    ) -> RowPosition {
+    fn final_row(&mut self, last: RowPosition, mapping: &Mapping, changes: &mut Changes) -> RowPosition {
         let mut row = last;
 
         if !self.earlier_rows.is_empty() {
@@ -352,7 +346,7 @@ impl NetChange {
 
     /// Takes the write of a key that has none, because the key is new or its last change was a delete.
     #[inline]
-    fn begin_write<T: Table>(&mut self, write: PendingWrite, input: &FoldInput<'_, '_, T>) -> FoldOutcome {
+    fn begin_write(&mut self, write: PendingWrite, input: &FoldInput<'_, '_>) -> FoldOutcome {
         let is_surely_deleted = self.delete.is_some_and(|delete| !delete.has_version);
         if is_surely_deleted && write.if_missing == MissingRowAction::Reject {
             return FoldOutcome::RowDeleted;
@@ -377,7 +371,7 @@ impl NetChange {
 
     /// Adds the delete and the rows of this key to the changes that are written.
     #[inline]
-    fn add_to<T: Table>(self, changes: &mut Changes, mapping: &Mapping<T>) {
+    fn add_to(self, changes: &mut Changes, mapping: &Mapping) {
         let mut extras = self.extras.map(|extras| *extras).unwrap_or_default();
 
         if let Some(PendingDelete { row, sequence, .. }) = self.delete {
@@ -426,7 +420,7 @@ impl NetChange {
     }
 
     /// Returns whether no other change lies between `write` and this step.
-    fn is_directly_before<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
+    fn is_directly_before(&self, input: &FoldInput<'_, '_>) -> bool {
         self.sequence.change_number + 1 == input.sequence.change_number
     }
 

@@ -5,7 +5,7 @@
 use crate::decode::json_merge;
 use crate::map::mapping::Mapping;
 use crate::row::RowBuilder;
-use crate::table::column::{Cell, Table};
+use crate::table::column::Cell;
 
 /// Each record copies the combined object, so a larger one is not combined any further.
 const COMBINED_BYTES_MAX: usize = 16 * 1024;
@@ -20,13 +20,13 @@ pub(super) struct MergedFields {
 
 impl MergedFields {
     /// Returns `None` if the row has no fields to merge.
-    pub(super) fn of_row<T: Table>(mapping: &Mapping<T>, row: &RowBuilder<'_>) -> Option<Self> {
+    pub(super) fn of_row(mapping: &Mapping, row: &RowBuilder<'_>) -> Option<Self> {
         Some(Self { json: row.json_cell(mapping, mapping.merge.fields?)?.to_owned(), cell: None })
     }
 
     /// Returns the combination with the fields of a later record, or `None` if they must be written
     /// separately.
-    pub(super) fn followed_by<T: Table>(&self, later: &Self, mapping: &Mapping<T>) -> Option<Self> {
+    pub(super) fn followed_by(&self, later: &Self, mapping: &Mapping) -> Option<Self> {
         if self.json.len() > COMBINED_BYTES_MAX || !json_merge::can_combine(&self.json, &later.json) {
             return None;
         }

@@ -16,11 +16,10 @@ use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
 use crate::row::RowBuilder;
 use crate::row::records::RecordReader;
-use crate::table::column::Table;
 
 /// The records that have one stored key.
-struct KeyUse<'m, T> {
-    mapping: &'m Mapping<T>,
+struct KeyUse<'m> {
+    mapping: &'m Mapping,
     /// The fraction of a second that the first record has in each time column.
     fractions: Vec<(usize, i64)>,
     /// A column in which a later record has another fraction.
@@ -29,15 +28,15 @@ struct KeyUse<'m, T> {
 }
 
 /// The keys of some rows, by their target, their position in `keys_with_times`, and their stored form.
-pub(crate) struct MergedKeys<'m, T>(HashMap<(usize, usize, Vec<u8>), KeyUse<'m, T>>);
+pub(crate) struct MergedKeys<'m>(HashMap<(usize, usize, Vec<u8>), KeyUse<'m>>);
 
-impl<'m, T: Table> MergedKeys<'m, T> {
+impl<'m> MergedKeys<'m> {
     pub(crate) fn new() -> Self {
         Self(HashMap::new())
     }
 
     /// Returns those of a topic's records that would be bad if they were one batch.
-    pub(crate) fn among(topic: &'m TopicRoutes<T>, records: &[Record<'_>]) -> Vec<BadRecord> {
+    pub(crate) fn among(topic: &'m TopicRoutes, records: &[Record<'_>]) -> Vec<BadRecord> {
         if topic.mappings().all(|mapping| mapping.keys_with_times.is_empty()) {
             return Vec::new();
         }
@@ -54,12 +53,7 @@ impl<'m, T: Table> MergedKeys<'m, T> {
         keys.into_bad_records()
     }
 
-    pub(crate) fn add<'b>(
-        &mut self,
-        topic: &'m TopicRoutes<T>,
-        step: &RowStep<'_, 'b, T>,
-        row: &RowBuilder<'b>,
-    ) {
+    pub(crate) fn add<'b>(&mut self, topic: &'m TopicRoutes, step: &RowStep<'_, 'b>, row: &RowBuilder<'b>) {
         let Some(mapping) = topic.sections[step.section].mapping() else { return };
         if step.action == RowAction::ExpectNoRow {
             return;

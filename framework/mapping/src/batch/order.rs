@@ -85,9 +85,9 @@ pub(crate) struct TopicOrder {
 }
 
 impl TopicOrder {
-    pub(crate) fn new<T: Table>(topic: &TopicRoutes<T>) -> Self {
+    pub(crate) fn new(topic: &TopicRoutes) -> Self {
         let needs_record_order = topic.mappings().any(|other| other.needs_each_record() && !has_sums(other));
-        let keeps_order_for_timestamp_trigger = |mapping: &Mapping<T>| {
+        let keeps_order_for_timestamp_trigger = |mapping: &Mapping| {
             needs_record_order || trigger_sets_version(mapping) || early_deletes_can_deadlock(mapping)
         };
 
@@ -109,7 +109,7 @@ impl TopicOrder {
         // The deletes of a table run before the other tables, and its rows after them. They can be brought
         // into one order only if the totals between them give up theirs.
         let topic_has_sums = topic.mappings().any(has_sums);
-        let overrides_sums = |mapping: &Mapping<T>| !has_sums(mapping) && mapping.section.deletes();
+        let overrides_sums = |mapping: &Mapping| !has_sums(mapping) && mapping.section.deletes();
         let mut observers = topic.sections.iter().zip(&observes_all).filter(|(_, observes)| **observes);
         let is_ordered_by_record =
             observers.any(|(route, _)| !topic_has_sums || route.mapping().is_some_and(overrides_sums));
@@ -140,24 +140,24 @@ impl TopicOrder {
 struct TableNames(HashSet<String>);
 
 impl TableNames {
-    fn add(&mut self, table: &impl Table) {
+    fn add(&mut self, table: &dyn Table) {
         let name = table.display().to_lowercase();
         self.0.extend(name.match_indices('.').map(|(dot, _)| name[dot + 1..].to_owned()));
         self.0.insert(name);
     }
 
-    fn has_parent_of<T: Table>(&self, mapping: &Mapping<T>) -> bool {
+    fn has_parent_of(&self, mapping: &Mapping) -> bool {
         mapping.table.behaviour().parents.iter().any(|parent| self.0.contains(&parent.to_lowercase()))
     }
 }
 
-fn has_sums<T>(mapping: &Mapping<T>) -> bool {
+fn has_sums(mapping: &Mapping) -> bool {
     !mapping.merge.sums.is_empty()
 }
 
 impl OrderRules {
     /// Returns the rules for the mapping that has the index `section` in its topic.
-    pub(crate) fn new<T: Table>(topic: &TopicOrder, section: usize, mapping: &Mapping<T>) -> Self {
+    pub(crate) fn new(topic: &TopicOrder, section: usize, mapping: &Mapping) -> Self {
         let TopicOrder { needs_each_record, is_ordered_by_record, has_several_mappings, .. } = *topic;
 
         let related_columns = related_columns(mapping);
@@ -183,7 +183,7 @@ impl OrderRules {
 
 /// Returns whether a timestamp trigger sets the column of `newer`. The moment at which a row is written then
 /// decides which later records are ignored.
-fn trigger_sets_version<T: Table>(mapping: &Mapping<T>) -> bool {
+fn trigger_sets_version(mapping: &Mapping) -> bool {
     let Some(version) = mapping.merge.version else { return false };
     let name = &mapping.table.columns()[version].name;
     mapping.table.behaviour().triggers.iter().any(|trigger| trigger.is_timestamp && trigger.sets(name))
@@ -191,12 +191,12 @@ fn trigger_sets_version<T: Table>(mapping: &Mapping<T>) -> bool {
 
 /// Returns whether running all deletes first makes deadlocks with an application more likely. For example,
 /// we delete key 110, the application waits for that row, and our insert of key 109 then waits for it.
-fn early_deletes_can_deadlock<T: Table>(mapping: &Mapping<T>) -> bool {
+fn early_deletes_can_deadlock(mapping: &Mapping) -> bool {
     mapping.table.behaviour().locks_gaps && mapping.section.deletes() && mapping.section.soft.is_none()
 }
 
 /// Returns the columns of an encoded row, besides its key, that decide how it relates to other rows.
-fn related_columns<T: Table>(mapping: &Mapping<T>) -> Vec<usize> {
+fn related_columns(mapping: &Mapping) -> Vec<usize> {
     let related = mapping.table.behaviour().related_columns_with_inputs(mapping.table.columns());
     let mut related = mapping.merge.bound_columns(&related).into_owned();
     related.retain(|column| !mapping.key.contains(column));

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use oncesink_engine::Failure;
 use oncesink_engine::internal::Explanation;
 
-use super::encode::TopicMappings;
+use super::encode::SinkMappings;
 use crate::config::template::TableName;
 use crate::config::{TableMappingSection, TableSinkConfig, TruncateAction, WriteMode};
 use crate::dialect::capability::Class;
@@ -16,20 +16,12 @@ use crate::map::mapping::{Mapping, refuse_options};
 use crate::route::topic::TableRoute;
 use crate::table::column::{AcceptedValueKind, Table};
 
-impl<T: Table> TopicMappings<T> {
-    /// Compiles all table mappings of these topics. `tables` has a table for each of
-    /// [`TableSinkConfig::table_names`], and must implement [`Table::class`].
-    ///
-    /// The options that need a bundled connector are refused. They are a field in `table`, `sql`, `create`,
-    /// `convert_like`, `replica`, `session_time_zone`, `truncate = "apply"`, a text column in `newer`, and
-    /// the values `add` and `merge:...` of `unknown_fields`.
-    ///
-    /// # Errors
-    /// Returns a configuration error that names the mapping, the option and the fix.
-    pub fn compile(
+impl SinkMappings {
+    /// See [`TopicMappings::compile`](crate::plan::TopicMappings::compile).
+    pub(crate) fn compile(
         config: &impl TableSinkConfig,
         topics: &[String],
-        tables: &HashMap<TableName, Arc<T>>,
+        tables: &HashMap<TableName, Arc<dyn Table>>,
     ) -> Result<Self, Failure> {
         if let Some(option) = config.session_option() {
             let message = format!("this connector does not support {option}; remove that option");
@@ -49,11 +41,11 @@ impl<T: Table> TopicMappings<T> {
     }
 }
 
-fn route<T: Table>(
+fn route(
     section: TableMappingSection,
     topic: &str,
-    tables: &HashMap<TableName, Arc<T>>,
-) -> Result<TableRoute<T>, Explanation> {
+    tables: &HashMap<TableName, Arc<dyn Table>>,
+) -> Result<TableRoute, Explanation> {
     if section.write_mode == WriteMode::Skip {
         return Ok(TableRoute::Skip(section.when));
     }
@@ -83,7 +75,7 @@ fn route<T: Table>(
 }
 
 /// Without its class, a column would store the encoded form of a time or a decimal.
-fn check_classes(table: &impl Table) -> Result<(), String> {
+fn check_classes(table: &dyn Table) -> Result<(), String> {
     for (index, column) in table.columns().iter().enumerate() {
         let is_written =
             !matches!(column.takes, AcceptedValueKind::Unsupported | AcceptedValueKind::Generated);

@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::{Value, json};
 
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::map::mapping::Mapping;
 use crate::table::column::{AcceptedValueKind, Cell, Column, Table};
 use crate::table::typed::TypedValue;
@@ -100,7 +100,7 @@ fn mappings_and_batch(
     section: &Value,
     records: &[KeyAndValue],
     headers: &[(&str, &[u8])],
-) -> (Arc<EchoTable>, TopicMappings<EchoTable>, Batch) {
+) -> (Arc<EchoTable>, SinkMappings, Batch) {
     let columns = ["id", "a", "b", "raw"].map(|name| Column {
         name: name.to_owned(),
         type_name: "any".to_owned(),
@@ -112,9 +112,9 @@ fn mappings_and_batch(
         updatable: true,
     });
     let table = Arc::new(EchoTable { columns: columns.into(), typed: AtomicUsize::new(0) });
-    let mut mappings = TopicMappings::default();
+    let mut mappings = SinkMappings::default();
     mappings
-        .add("t", Mapping::of(serde_json::from_value(section.clone()).unwrap(), Arc::clone(&table)).unwrap());
+        .add("t", Mapping::compile(serde_json::from_value(section.clone()).unwrap(), table.clone()).unwrap());
     let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
     for (offset, (key, value)) in (0..).zip(records) {
         let headers = headers.iter().map(|(name, value)| (name.as_bytes(), Some(*value)));

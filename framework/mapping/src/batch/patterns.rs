@@ -9,7 +9,7 @@ use std::sync::Arc;
 use oncesink_engine::Record;
 use oncesink_engine::internal::members::NamedTable;
 
-use super::encode::TopicMappings;
+use super::encode::SinkMappings;
 use crate::config::TableMappingSection;
 use crate::config::table_pattern::TableChoice;
 use crate::config::template::TableName;
@@ -17,15 +17,14 @@ use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
 use crate::route::router::RecordRouter;
 use crate::route::topic::{TableRoute, TopicRoutes};
-use crate::table::column::Table;
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     pub(crate) fn has_table_pattern(&self, topic: &str) -> bool {
         self.by_topic.get(topic).is_some_and(|routes| !routes.patterns.is_empty())
     }
 
     /// Returns the stand-ins of a topic's patterns.
-    pub(crate) fn stand_ins(&self, topic: &str) -> impl Iterator<Item = &Mapping<T>> {
+    pub(crate) fn stand_ins(&self, topic: &str) -> impl Iterator<Item = &Mapping> {
         let routes = self.by_topic.get(topic).into_iter();
         routes.flat_map(|routes| {
             routes.patterns.iter().filter_map(|one| routes.sections[one.stand_in].mapping())
@@ -33,7 +32,7 @@ impl<T: Table> TopicMappings<T> {
     }
 
     /// Returns the mappings for the tables of a topic's patterns that have been looked up.
-    pub(crate) fn named_mappings(&self, topic: &str) -> impl Iterator<Item = &Mapping<T>> {
+    pub(crate) fn named_mappings(&self, topic: &str) -> impl Iterator<Item = &Mapping> {
         self.by_topic.get(topic).into_iter().flat_map(|routes| {
             let sections = routes.patterns.iter().flat_map(|pattern| &routes.sections[pattern.tables()]);
             sections.filter_map(TableRoute::mapping)
@@ -41,7 +40,7 @@ impl<T: Table> TopicMappings<T> {
     }
 
     /// Returns those of them whose tables are missing or cannot be written.
-    pub(crate) fn unusable_mappings(&self, topic: &str) -> impl Iterator<Item = &Mapping<T>> {
+    pub(crate) fn unusable_mappings(&self, topic: &str) -> impl Iterator<Item = &Mapping> {
         self.named_mappings(topic).filter(|mapping| !mapping.is_open())
     }
 
@@ -79,7 +78,7 @@ impl<T: Table> TopicMappings<T> {
         self,
         topic: &str,
         records: &[Record<'_>],
-        compile: impl Fn(TableMappingSection) -> Result<TableRoute<T>, String>,
+        compile: impl Fn(TableMappingSection) -> Result<TableRoute, String>,
     ) -> Result<Self, String> {
         let Some(routes) = self.by_topic.get(topic).filter(|routes| !routes.patterns.is_empty()) else {
             return Ok(self);
@@ -98,8 +97,8 @@ impl<T: Table> TopicMappings<T> {
 
     /// Returns these mappings with further tables for their patterns, each given with its topic. Of the
     /// earlier tables, only the open ones remain.
-    pub(crate) fn with_named_tables(&self, added: Vec<(String, TableRoute<T>)>) -> Self {
-        let mut by_topic = BTreeMap::<String, Vec<TableRoute<T>>>::new();
+    pub(crate) fn with_named_tables(&self, added: Vec<(String, TableRoute)>) -> Self {
+        let mut by_topic = BTreeMap::<String, Vec<TableRoute>>::new();
         added.into_iter().for_each(|(topic, route)| by_topic.entry(topic).or_default().push(route));
 
         let mut mappings = Self::default();
@@ -111,7 +110,7 @@ impl<T: Table> TopicMappings<T> {
     }
 }
 
-impl<T: Table> TopicRoutes<T> {
+impl TopicRoutes {
     /// Returns the records that name each table which is not open. The table comes after the index of its
     /// pattern.
     pub(crate) fn records_by_table<'r>(
@@ -137,7 +136,7 @@ impl<T: Table> TopicRoutes<T> {
         by_table
     }
 
-    fn sections_with(&self, added: Vec<TableRoute<T>>) -> Vec<TableRoute<T>> {
+    fn sections_with(&self, added: Vec<TableRoute>) -> Vec<TableRoute> {
         let earlier = self.patterns.iter().flat_map(|pattern| &self.sections[pattern.tables()]);
         let open = earlier.filter(|route| route.mapping().is_some_and(|mapping| mapping.is_open()));
 

@@ -27,7 +27,7 @@ use oncesink_engine::{BadRecord, Batch, Counts, Part, Reason, Record, SinkError,
 
 use self::current::CurrentStage;
 use super::changes::{Changes, RecordPosition};
-use super::encode::{EncodedBatch, TopicMappings};
+use super::encode::{EncodedBatch, SinkMappings};
 use super::equal_keys::EqualKeys;
 use super::fold::{CountedRecord, FoldInput, FoldOutcome, MissingRowAction};
 use super::merged_keys::MergedKeys;
@@ -42,7 +42,6 @@ use crate::row::RowBuilder;
 use crate::row::append_key;
 use crate::row::groups::{RowGroups, RowPosition};
 use crate::row::records::RecordReader;
-use crate::table::column::Table;
 
 /// Whether several records may share a stage.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -53,10 +52,10 @@ pub(crate) enum Staging {
 }
 
 /// A step that is being added to a stage, with its row and its origin.
-struct PendingStep<'s, 'b, 'm, T> {
-    step: &'s RowStep<'s, 'b, T>,
+struct PendingStep<'s, 'b, 'm> {
+    step: &'s RowStep<'s, 'b>,
     row: &'s RowBuilder<'b>,
-    mapping: &'m Mapping<T>,
+    mapping: &'m Mapping,
     target: usize,
     /// The record that the step comes from.
     from: RecordPosition,
@@ -65,15 +64,10 @@ struct PendingStep<'s, 'b, 'm, T> {
     removes_rows: bool,
 }
 
-impl<'b, T: Table> PendingStep<'_, 'b, '_, T> {
+impl<'b> PendingStep<'_, 'b, '_> {
     /// Describes this step for the fold of a pass.
     #[inline]
-    fn fold_input<'e>(
-        &'e self,
-        key: &'e [u8],
-        rules: &'e OrderRules,
-        pass: PassChoice,
-    ) -> FoldInput<'e, 'b, T> {
+    fn fold_input<'e>(&'e self, key: &'e [u8], rules: &'e OrderRules, pass: PassChoice) -> FoldInput<'e, 'b> {
         let counted_as_deleted = self.step.action == RowAction::Delete;
         let counted = CountedRecord { part: self.from.part, counted_as_deleted };
 
@@ -111,7 +105,7 @@ impl PassChoice {
 }
 
 /// Encodes the records of a batch and sorts their changes into stages.
-pub(crate) struct StageBuilder<'m, T> {
+pub(crate) struct StageBuilder<'m> {
     staging: Staging,
     /// Whether an update of a row that the batch has deleted is still sent to the database. The built-in
     /// sinks do that, because the update is valid if the database rejects the delete. Otherwise the update is
@@ -120,7 +114,7 @@ pub(crate) struct StageBuilder<'m, T> {
     /// The keys that the database treats as equal, although their bytes differ.
     equal_keys: &'m EqualKeys,
 
-    current: CurrentStage<'m, T>,
+    current: CurrentStage<'m>,
     /// The changes of the earlier stages, each with its target, in the order in which they are written.
     finished: Vec<(usize, Changes)>,
 
@@ -143,13 +137,13 @@ pub(crate) struct StageBuilder<'m, T> {
     /// Whether a time in some key has digits after the sixth.
     has_nanoseconds: bool,
     /// The keys that have times. They are collected only if `has_nanoseconds` is known to become true.
-    merged_keys: Option<MergedKeys<'m, T>>,
+    merged_keys: Option<MergedKeys<'m>>,
     bad: Vec<BadRecord>,
 }
 
-impl<'m, T: Table> StageBuilder<'m, T> {
+impl<'m> StageBuilder<'m> {
     pub(crate) fn new(
-        mappings: &TopicMappings<T>,
+        mappings: &SinkMappings,
         batch: &Batch,
         equal_keys: &'m EqualKeys,
         staging: Staging,
@@ -186,7 +180,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
     }
 
     /// Encodes the records of one batch part. Each record is counted once, according to its first step.
-    pub(crate) fn encode_part(&mut self, topic: &'m TopicRoutes<T>, part_index: usize, part: &Part) {
+    pub(crate) fn encode_part(&mut self, topic: &'m TopicRoutes, part_index: usize, part: &Part) {
         self.current.enter_topic(topic, &mut self.finished);
 
         let mut records = part.records();
@@ -197,7 +191,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
     /// may remain.
     fn encode_chunk<'b>(
         &mut self,
-        topic: &'m TopicRoutes<T>,
+        topic: &'m TopicRoutes,
         part_index: usize,
         records: &mut impl Iterator<Item = Record<'b>>,
     ) -> bool {
@@ -269,7 +263,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
 
     /// Counts the row of a step, and its record if this is the record's first step.
     #[inline]
-    fn count_step(&mut self, part: usize, step: &RowStep<'_, '_, T>, is_first: bool) {
+    fn count_step(&mut self, part: usize, step: &RowStep<'_, '_>, is_first: bool) {
         let action = step.action;
         if !is_first {
             self.has_multi_step_record = true;
@@ -321,8 +315,8 @@ impl<'m, T: Table> StageBuilder<'m, T> {
     /// Adds a step to the current stage, or to a new one if it cannot join the current one.
     fn add_step<'b>(
         &mut self,
-        topic: &'m TopicRoutes<T>,
-        step: &RowStep<'_, 'b, T>,
+        topic: &'m TopicRoutes,
+        step: &RowStep<'_, 'b>,
         row: &RowBuilder<'b>,
         from: RecordPosition,
     ) -> RecordResult {
@@ -348,7 +342,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
     }
 
     #[inline]
-    fn add_to_stage(&mut self, pending: &PendingStep<'_, '_, 'm, T>) -> RecordResult {
+    fn add_to_stage(&mut self, pending: &PendingStep<'_, '_, 'm>) -> RecordResult {
         let PendingStep { step, from, sequence, removes_rows, .. } = *pending;
         if self.current.must_end_before(pending)? {
             self.end_stage();
@@ -370,7 +364,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
     /// any key that it does not have yet.
     ///
     /// A *soft delete* also takes this path. It sets a column that marks its row as deleted.
-    fn add_write(&mut self, pending: &PendingStep<'_, '_, 'm, T>, choice: PassChoice) -> RecordResult {
+    fn add_write(&mut self, pending: &PendingStep<'_, '_, 'm>, choice: PassChoice) -> RecordResult {
         let PendingStep { step, row, mapping, target, from, sequence, .. } = *pending;
         let target_stage = self.current.open_pass(pending, choice.index);
         let pass = &mut target_stage.passes[choice.index];
@@ -409,7 +403,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
     }
 
     /// Adds a delete to the chosen pass. If that refuses it, the next pass or a new stage takes it.
-    fn add_delete(&mut self, pending: &PendingStep<'_, '_, 'm, T>, choice: PassChoice) -> RecordResult {
+    fn add_delete(&mut self, pending: &PendingStep<'_, '_, 'm>, choice: PassChoice) -> RecordResult {
         if choice.index > 0 && self.current.runs_all_deletes_first() {
             // With several table mappings, the deletes of all passes run first. This one would then precede
             // the pass that it must follow.
@@ -442,7 +436,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
     }
 
     /// Rejects a step that updates a row which an earlier step has deleted.
-    fn reject_update_of_deleted_row(&self, pending: &PendingStep<'_, '_, 'm, T>) -> RecordResult {
+    fn reject_update_of_deleted_row(&self, pending: &PendingStep<'_, '_, 'm>) -> RecordResult {
         // The delete may come from a bad record, and the update is then valid. Nothing is lost by ignoring
         // the step, because a batch with a bad record is discarded, and encoded again without that record.
         if self.has_partial_record {
@@ -462,7 +456,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
 
 /// Replaces the content of `key` with the key of an encoded row.
 #[inline]
-fn copy_key<T: Table>(mapping: &Mapping<T>, groups: &RowGroups, encoded: RowPosition, key: &mut Vec<u8>) {
+fn copy_key(mapping: &Mapping, groups: &RowGroups, encoded: RowPosition, key: &mut Vec<u8>) {
     key.clear();
     for column in &mapping.key {
         append_key(&*mapping.table, *column, groups.cell(encoded, *column).unwrap_or_default(), key);
@@ -470,10 +464,7 @@ fn copy_key<T: Table>(mapping: &Mapping<T>, groups: &RowGroups, encoded: RowPosi
 }
 
 /// Returns what a step does if its row does not exist.
-pub(crate) fn missing_row_action<T: Table>(
-    step: &RowStep<'_, '_, T>,
-    row: &RowBuilder<'_>,
-) -> MissingRowAction {
+pub(crate) fn missing_row_action(step: &RowStep<'_, '_>, row: &RowBuilder<'_>) -> MissingRowAction {
     let mapping = step.mapping;
     let has_required_columns = || {
         let mut columns = mapping.table.columns().iter().enumerate();

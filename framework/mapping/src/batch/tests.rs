@@ -8,7 +8,7 @@ use oncesink_engine::{Batch, Part, Reason, SinkError, SliceBuilder, TopicPartiti
 use proptest::prelude::*;
 
 use crate::batch::changes::{Changes, SelectedRows};
-use crate::batch::encode::{EncodedBatch, TopicMappings};
+use crate::batch::encode::{EncodedBatch, SinkMappings};
 use crate::batch::equal_keys::EqualKeys;
 use crate::config::{ConfiguredTableMappings, TableSinkConfig};
 use crate::dialect::mode::Mode;
@@ -214,19 +214,19 @@ fn apply(changes: &Changes, mode: Mode, cascades: bool, rows: &mut Rows) -> Reco
     bad
 }
 
-fn mappings(mode: Mode, cascades: bool) -> TopicMappings<MemoryTable> {
+fn mappings(mode: Mode, cascades: bool) -> SinkMappings {
     let delete = if mode.folds() { r#","delete":"tombstone""# } else { "" };
     let keys = format!(r#"{{"mode":"{}","key":["id"]{delete}}}"#, mode.name());
-    let mut mappings = TopicMappings::default();
+    let mut mappings = SinkMappings::default();
     mappings.add("t", mapping(&keys, cascades));
     mappings
 }
 
 /// Compiles a table mapping for the topic `t` from its options in JSON.
-fn mapping(keys: &str, cascades: bool) -> Mapping<MemoryTable> {
+fn mapping(keys: &str, cascades: bool) -> Mapping {
     let keys: ConfiguredTableMappings =
         serde_json::from_str(&format!(r#"{{"tables":{{"t":{keys}}}}}"#)).unwrap();
-    Mapping::of(keys.sections("t").remove(0).1, Arc::new(MemoryTable::new(cascades))).unwrap()
+    Mapping::compile(keys.sections("t").remove(0).1, Arc::new(MemoryTable::new(cascades))).unwrap()
 }
 
 /// Applies the whole batch, and retries without the bad records as they are found. Returns the rows and the
@@ -297,7 +297,7 @@ fn changes_where(
     records: &[(Option<&str>, Option<&str>)],
     same: &EqualKeys,
 ) -> Result<EncodedBatch, SinkError> {
-    let mut mappings = TopicMappings::default();
+    let mut mappings = SinkMappings::default();
     mappings.add("t", mapping(keys, false));
     let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
     for (offset, (key, value)) in records.iter().enumerate() {
@@ -353,7 +353,7 @@ fn a_record_that_deletes_is_read_for_its_key_only() {
 #[test]
 fn a_preview_says_of_a_record_that_deletes_what_a_batch_does() {
     let keys = r#"{"mode":"upsert","key":["id"],"delete":"tombstone"}"#;
-    let mut mappings = TopicMappings::default();
+    let mut mappings = SinkMappings::default();
     mappings.add("t", mapping(keys, false));
     let reason = |error| match error {
         SinkError::Bad(bad) => bad[0].reason,
@@ -396,7 +396,7 @@ fn without_a_key_rows_of_several_shapes_keep_the_order_of_their_records() {
 
 #[test]
 fn the_outlook_counts_fields_that_go_somewhere() {
-    let mut mappings = TopicMappings::default();
+    let mut mappings = SinkMappings::default();
     let keys = r#"{"mode":"upsert","key":["id"],"delete":"none","columns":{"a":"value.x"}}"#;
     mappings.add("t", mapping(keys, false));
     let outlook = mappings.outlook("t", &["id", "x", "b", "z"]).unwrap();
@@ -472,7 +472,7 @@ mod diagnostics {
     #[test]
     fn a_mode_by_key_needs_a_key_or_a_primary_key() {
         let section = serde_json::from_str(r#"{"mode":"upsert","delete":"none"}"#).unwrap();
-        let error = Mapping::of(section, Arc::new(MemoryTable::new(false))).unwrap_err();
+        let error = Mapping::compile(section, Arc::new(MemoryTable::new(false))).unwrap_err().text;
         assert!(error.contains("table t has no primary key"), "{error}");
     }
 
@@ -493,7 +493,7 @@ mod diagnostics {
 
     /// Returns the report on which field paths these records have.
     fn account(keys: &str, records: &[(Option<&str>, &str)]) -> Account {
-        let mut mappings = TopicMappings::default();
+        let mut mappings = SinkMappings::default();
         mappings.add("t", mapping(keys, false));
         let mut slice = SliceBuilder::new(TopicPartition::new("t", 0), 0);
         for (offset, (key, value)) in records.iter().enumerate() {

@@ -20,9 +20,9 @@ use crate::value::{
 impl ColumnConverter {
     /// Appends a converted value in the connector's encoding. A null appends nothing.
     #[inline(always)]
-    pub(crate) fn encode<'b, T: Table>(
+    pub(crate) fn encode<'b>(
         &self,
-        table: &T,
+        table: &dyn Table,
         column: usize,
         value: &Value<'b>,
         arena: &'b RecordArena,
@@ -49,9 +49,9 @@ impl ColumnConverter {
     }
 
     #[inline(never)]
-    fn encode_untyped<'b, T: Table>(
+    fn encode_untyped<'b>(
         &self,
-        table: &T,
+        table: &dyn Table,
         column: usize,
         value: Value<'b>,
         arena: &'b RecordArena,

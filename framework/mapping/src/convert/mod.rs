@@ -133,8 +133,8 @@ impl<'b> ConversionContext<'_, 'b> {
 type ConversionResult<'b> = Result<Value<'b>, ConversionError>;
 
 impl ColumnConverter {
-    pub(crate) fn new<T: Table>(
-        table: &T,
+    pub(crate) fn new(
+        table: &dyn Table,
         column: usize,
         mut form: ColumnReadOptions,
         times: Option<EpochUnitOption>,

@@ -15,16 +15,15 @@ use crate::map::table_state::{TableObstacle, TableState};
 use crate::route::router::RecordRouter;
 use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::route::topic::{TableRoute, TopicRoutes};
-use crate::table::column::Table;
 use oncesink_engine::internal::path::Path;
 
-impl<T: Table> TableFactory<T> {
+impl TableFactory {
     /// Compiles the stand-in of a pattern, or a table mapping for a table that does not exist yet.
     pub(crate) fn map_absent_table(
         self,
         section: TableMappingSection,
         name: TableName,
-    ) -> Result<TableRoute<T>, String> {
+    ) -> Result<TableRoute, String> {
         self.map_unopened_table(section, name, None)
     }
 
@@ -35,7 +34,7 @@ impl<T: Table> TableFactory<T> {
         section: TableMappingSection,
         name: TableName,
         obstacle: Option<TableObstacle>,
-    ) -> Result<TableRoute<T>, String> {
+    ) -> Result<TableRoute, String> {
         section.check_table_pattern()?;
 
         let TableMappingSection { delete, zone, unknown_fields, rows, .. } = section.clone();
@@ -44,7 +43,8 @@ impl<T: Table> TableFactory<T> {
         let bare =
             TableMappingSection { delete, zone, unknown_fields, rows, ..TableMappingSection::default() };
 
-        let mut mapping = Mapping::of(bare, Arc::new((self.table)(&DeclaredTable::named(&name))))?;
+        let mut mapping = Mapping::compile(bare, Arc::from((self.table)(&DeclaredTable::named(&name))))
+            .map_err(|why| why.text)?;
         (mapping.mode, mapping.section) = (section.mode, section.clone());
         mapping.reads_key = mapping.mode != Mode::Insert || mapping.replaces();
         if section.writes_tombstones() {
@@ -81,7 +81,7 @@ impl<T: Table> TableFactory<T> {
     }
 }
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Returns whether this step would leave something in an empty table: a row, or the version of a soft
     /// delete.
     pub(super) fn needs_table(&self) -> bool {
@@ -130,13 +130,13 @@ fn manual_ddl_hint() -> String {
     )
 }
 
-impl<T: Table> TopicRoutes<T> {
+impl TopicRoutes {
     /// Returns a warning if the records have rows for mappings that need a schema, but none of those rows has
     /// one.
     pub(crate) fn without_schema(&self, records: &[Record<'_>]) -> Option<Diagnostic> {
         // A pattern can have tables that were created by hand, and its missing ones are reported by their
         // records.
-        let needs = |mapping: &Mapping<T>| match mapping.section.table_pattern() {
+        let needs = |mapping: &Mapping| match mapping.section.table_pattern() {
             Some(_) => mapping.is_open() && mapping.section.adds_columns,
             None => !mapping.is_open() || mapping.section.adds_columns,
         };

@@ -22,7 +22,6 @@ use crate::replica::binlog::BinlogReader;
 use crate::route::step::{RowAction, RowStep};
 use crate::row::RowBuilder;
 use crate::table::behaviour::is_numbered;
-use crate::table::column::Table;
 use crate::value::{self, ColumnReadOptions, TIMESTAMP_UNITS, Value};
 
 /// The number of columns for which one message has advice. `check` prints the advice for all of them.
@@ -129,7 +128,7 @@ impl ColumnAdvice {
     }
 }
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Appends advice to the message of a record that is bad because of a value.
     #[cold]
     pub(crate) fn with_advice(&self, row: &RowBuilder<'_>, mut bad: Box<BadRecord>) -> Box<BadRecord> {

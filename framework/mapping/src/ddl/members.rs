@@ -8,13 +8,12 @@ use oncesink_engine::internal::Explanation;
 use oncesink_engine::internal::members::TableCreation;
 
 use super::RequiredTableLayout;
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
 use crate::route::router::RecordRouter;
-use crate::table::column::Table;
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Plans each missing table from the first of these records that has a row with a schema for it. Unlike
     /// [`Self::foresee`], this examines each record once, and one table does not depend on another.
     pub(crate) fn table_creations(&self, records: &[Record<'_>]) -> Vec<TableCreation> {
@@ -50,14 +49,14 @@ impl<T: Table> TopicMappings<T> {
 }
 
 /// Returns the statement for a missing table, unless the configuration would not be valid for that table.
-fn creation<T: Table>(required: RequiredTableLayout<'_, T>) -> Option<TableCreation> {
+fn creation(required: RequiredTableLayout<'_>) -> Option<TableCreation> {
     let RequiredTableLayout { mapping, layout, .. } = required;
     let factory = mapping.table_factory?;
 
     let checked = layout.map_err(Explanation::from).and_then(|layout| {
         let (alteration, table) = mapping.alteration(&layout, factory);
         mapping.refusal(&layout, factory).map_or(Ok(()), Err)?;
-        factory.recompile(mapping, mapping.section.clone(), Arc::new(table))?;
+        factory.recompile(mapping, mapping.section.clone(), Arc::from(table))?;
         Ok(alteration)
     });
     Some(checked.map_err(|why| (mapping.table.display(), why)))

@@ -33,7 +33,7 @@ use oncesink_engine::{Class, Diagnostic, Failure, Record};
 use self::columns::ColumnTypeEvidence;
 use self::new_columns::CopyAddition;
 use self::sql::{NewColumn, TableLayout};
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::config::template::TableName;
 use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
@@ -47,8 +47,8 @@ use crate::route::topic::{TableRoute, TopicRoutes};
 use crate::table::column::Table;
 
 /// A mapping with the table or the columns that it lacks for a record.
-struct RequiredTableLayout<'m, T> {
-    mapping: &'m Mapping<T>,
+struct RequiredTableLayout<'m> {
+    mapping: &'m Mapping,
     layout: Result<TableLayout, String>,
     /// What the operator should know once the columns have been added.
     warning: Option<Diagnostic>,
@@ -57,11 +57,11 @@ struct RequiredTableLayout<'m, T> {
 /// The index of a table mapping, with the schemas of a row and of its record key.
 type SeenSchemas = (usize, [Option<*const Schema>; 2]);
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Returns the tables of a topic that the sink may create or add columns to.
     /// A pattern creates its tables by other means, so it and its tables count only as ones that get columns.
     pub(crate) fn managed(&self, topic: &str) -> Vec<Managed> {
-        let managed = |mapping: &Mapping<T>| {
+        let managed = |mapping: &Mapping| {
             let section = &mapping.section;
             let is_listed = match section.named_table() {
                 None => section.manages(),
@@ -142,8 +142,8 @@ impl<T: Table> TopicMappings<T> {
     /// resulting table.
     fn generate_ddl(
         &self,
-        RequiredTableLayout { mapping, layout, warning }: RequiredTableLayout<'_, T>,
-        table_factory: TableFactory<T>,
+        RequiredTableLayout { mapping, layout, warning }: RequiredTableLayout<'_>,
+        table_factory: TableFactory,
         record: &Record<'_>,
     ) -> Result<(TableAlteration, Self), Failure> {
         let layout = layout.map_err(|why| {
@@ -161,7 +161,7 @@ impl<T: Table> TopicMappings<T> {
         }
 
         let mut next = self
-            .with_table(&Arc::new(result), table_factory)
+            .with_table(&Arc::from(result), table_factory)
             .map_err(|why| alteration.refused(why.text).with_decision(why.decision))?;
         next.alteration_warnings.clone_from(&self.alteration_warnings);
         next.alteration_warnings.extend(warning.map(|warning| (alteration.sql.clone(), warning)));
@@ -180,9 +180,9 @@ impl<T: Table> TopicMappings<T> {
     }
 
     /// Returns a copy of the mappings in which `new` replaces the table with the same name.
-    fn with_table(&self, new: &Arc<T>, table_factory: TableFactory<T>) -> Result<Self, Explanation> {
+    fn with_table(&self, new: &Arc<dyn Table>, table_factory: TableFactory) -> Result<Self, Explanation> {
         let name = new.display();
-        let recompile = |route: &TableRoute<T>| {
+        let recompile = |route: &TableRoute| {
             let Some(old) = route.mapping() else { return Ok(route.clone()) };
             let section = || old.written_section().clone();
             let has_table = !old.is_statement() && old.obstacle().is_none() && old.table.display() == name;
@@ -208,9 +208,9 @@ impl<T: Table> TopicMappings<T> {
     }
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns the statements that create the table or add these columns to it, and the resulting table.
-    fn alteration(&self, layout: &TableLayout, factory: TableFactory<T>) -> (TableAlteration, T) {
+    fn alteration(&self, layout: &TableLayout, factory: TableFactory) -> (TableAlteration, Box<dyn Table>) {
         let (table, quoted, dialect) = (self.table.display(), self.table.sql(), factory.dialect);
 
         let (sql, result) = match self.unopened_table() {
@@ -223,21 +223,21 @@ impl<T: Table> Mapping<T> {
             }
             None => {
                 let added = layout.declared(&TableName { schema: None, table: table.clone() }, dialect);
-                (layout.add(&quoted, dialect), (factory.extended)(&self.table, (factory.table)(&added)))
+                (layout.add(&quoted, dialect), (factory.extended)(&*self.table, (factory.table)(&added)))
             }
         };
         (TableAlteration { table, quoted, creates: !self.is_open(), sql }, result)
     }
 
     /// Returns why the database would refuse those statements.
-    fn refusal(&self, layout: &TableLayout, factory: TableFactory<T>) -> Option<String> {
+    fn refusal(&self, layout: &TableLayout, factory: TableFactory) -> Option<String> {
         let existing = Vec::from_iter(self.table.columns().iter().map(|column| column.name.as_str()));
         limits::refusal(layout, self.unopened_table(), &existing, factory.dialect)
     }
 }
 
 /// Returns whether a row has a schema that differs from those of the recent rows.
-fn has_new_schema<T: Table>(step: &RowStep<'_, '_, T>, seen: &mut Vec<SeenSchemas>) -> bool {
+fn has_new_schema(step: &RowStep<'_, '_>, seen: &mut Vec<SeenSchemas>) -> bool {
     const COMPARED: usize = 64;
     let key = step.input.key.as_ref().ok().and_then(|key| key.at(&[])?.schema);
     let types = [step.row_schema(), key].map(|schema| schema.map(std::ptr::from_ref));
@@ -252,14 +252,10 @@ fn has_new_schema<T: Table>(step: &RowStep<'_, '_, T>, seen: &mut Vec<SeenSchema
     is_new
 }
 
-impl<T: Table> TopicRoutes<T> {
+impl TopicRoutes {
     /// Returns the table or the columns that a step lacks. It returns nothing for columns that need a
     /// decision, so that their record stays bad.
-    fn required_layout(
-        &self,
-        step: &RowStep<'_, '_, T>,
-        has_rows: bool,
-    ) -> Option<RequiredTableLayout<'_, T>> {
+    fn required_layout(&self, step: &RowStep<'_, '_>, has_rows: bool) -> Option<RequiredTableLayout<'_>> {
         let mapping = self.sections[step.section].mapping()?;
         if step.element > Some(0) || (!mapping.is_open() && !mapping.is_to_be_created()) {
             return None;
@@ -290,7 +286,7 @@ impl<T: Table> TopicRoutes<T> {
     }
 }
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Returns the columns that `unknown_fields = "add"` needs for this row, if there are any.
     fn columns_to_add(&self) -> Option<Result<Vec<NewColumn>, String>> {
         let mapping = Some(self.mapping).filter(|mapping| mapping.section.adds_columns)?;
@@ -304,7 +300,7 @@ impl<T: Table> RowStep<'_, '_, T> {
 
 impl<'s> ColumnTypeEvidence<'s> {
     /// Adds the row, the value and the key of a step, and notes which of the row's fields need no column.
-    fn add_row_of<'b: 's, T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+    fn add_row_of<'b: 's>(&mut self, step: &RowStep<'_, 'b>) {
         self.rows.extend(step.row());
         self.values.extend(step.input.value.map(|value| value.node()));
         self.keys.extend(step.input.key.as_ref().ok().and_then(|key| key.at(&[])));
@@ -327,7 +323,7 @@ impl<'s> ColumnTypeEvidence<'s> {
 }
 
 /// Returns an empty sample for a mapping, in which only the configured field paths are marked as used.
-fn column_inputs<T: Table>(mapping: &Mapping<T>) -> ColumnTypeEvidence<'_> {
+fn column_inputs(mapping: &Mapping) -> ColumnTypeEvidence<'_> {
     let (section, mut elsewhere) = (&mapping.section, Projection::default());
     for (name, keys) in &section.columns {
         let paths = keys.value.from.iter().filter_map(|place| mapping.in_row(place));

@@ -20,7 +20,7 @@ use super::sample::SampledLayout;
 use super::sql::{NewColumn, TableLayout, comment};
 use super::survey::{ColumnSurvey, FieldSurvey};
 use super::{column_inputs, generated_key, limits, unfilled};
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::config::naming::suggests_identifier;
 use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig};
@@ -102,14 +102,14 @@ pub(crate) fn table_name(section: &TableMappingSection, topic: &str) -> Option<T
 }
 
 /// Implements [`DdlPlan`].
-pub(crate) struct PlannedTables<T> {
-    factory: TableFactory<T>,
+pub(crate) struct PlannedTables {
+    factory: TableFactory,
     pub(crate) config: Arc<ConfiguredTableMappings>,
     requires_primary_key: bool,
     /// Whether the sink creates no further tables for its patterns.
     pub(crate) has_reached_limit: bool,
     /// The tables as they are after the additions, by their names in the configuration.
-    pub(crate) tables: HashMap<TableName, Arc<T>>,
+    pub(crate) tables: HashMap<TableName, Arc<dyn Table>>,
     /// The qualified name of each table that the database lacks. A table of a pattern that is in neither map
     /// cannot be written, and gets no statement.
     pub(crate) vacancies: HashMap<TableName, TableName>,
@@ -131,7 +131,7 @@ type MappingId = (usize, Option<TableName>);
 /// The table, the column and the reason of a bad record.
 type ProblemKind = (String, String, Reason);
 
-impl<T: Table> DdlPlan for PlannedTables<T> {
+impl DdlPlan for PlannedTables {
     fn named_tables(&self, topic: &str, records: &[Record<'_>]) -> Vec<NamedTable> {
         // A mistake in the mappings is reported when the plan is extended.
         let mappings = self.factory.without_tables(&self.config, topic, &[], &|_| Vec::new());
@@ -207,7 +207,7 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
         let mappings = foreseen.map_or(mappings, |foreseen| foreseen.sink);
 
         // A table is only proposed if it could be inferred, and its absence is reported once.
-        let lacks_table = |mapping: &&Mapping<T>| !mapping.is_open() && !mapping.section.creates;
+        let lacks_table = |mapping: &&Mapping| !mapping.is_open() && !mapping.section.creates;
         if mappings.all_of(topic)?.iter().any(lacks_table) { None } else { mappings.judge(topic, records) }
     }
 
@@ -245,10 +245,10 @@ impl<T: Table> DdlPlan for PlannedTables<T> {
     }
 }
 
-impl<T: Table> PlannedTables<T> {
+impl PlannedTables {
     /// Returns a plan without tables and statements.
     pub(crate) fn new(
-        factory: TableFactory<T>,
+        factory: TableFactory,
         config: ConfiguredTableMappings,
         requires_primary_key: bool,
     ) -> Self {
@@ -274,8 +274,8 @@ impl<T: Table> PlannedTables<T> {
     fn add_configured(
         &mut self,
         topic: &str,
-        routes: &TopicRoutes<T>,
-        mapping: &Mapping<T>,
+        routes: &TopicRoutes,
+        mapping: &Mapping,
         records: &[Record<'_>],
     ) -> bool {
         let section = &mapping.section;
@@ -313,7 +313,7 @@ impl<T: Table> PlannedTables<T> {
         true
     }
 
-    fn table_named(&self, table: &str) -> Option<&T> {
+    fn table_named(&self, table: &str) -> Option<&dyn Table> {
         self.tables.iter().find(|(name, _)| name.display() == table).map(|(_, table)| &**table)
     }
 
@@ -336,7 +336,7 @@ impl<T: Table> PlannedTables<T> {
 
         self.additions.push(limits::refusal_comment(layout, Some(full_name), &[], dialect) + &sql);
         let table = (self.factory.table)(&layout.declared(full_name, dialect));
-        self.tables.insert(name, Arc::new(table));
+        self.tables.insert(name, Arc::from(table));
     }
 
     fn add_columns(&mut self, name: &TableName, columns: Vec<NewColumn>) {
@@ -347,10 +347,10 @@ impl<T: Table> PlannedTables<T> {
         let refusal = limits::refusal_comment(&layout, None, &existing, dialect);
         self.additions.push(refusal + &layout.add(&table.sql(), dialect));
         let added = (self.factory.table)(&layout.declared(name, dialect));
-        *table = Arc::new((self.factory.extended)(table, added));
+        *table = Arc::from((self.factory.extended)(&**table, added));
     }
 
-    fn compile(&self, topic: &str, records: &[Record<'_>]) -> Result<TopicMappings<T>, String> {
+    fn compile(&self, topic: &str, records: &[Record<'_>]) -> Result<SinkMappings, String> {
         self.factory.compile_with(&self.config, topic, records, &|name, _| Ok(self.tables.get(name).cloned()))
     }
 
@@ -448,8 +448,8 @@ impl<T: Table> PlannedTables<T> {
     /// Notes the columns that are too narrow, and returns the fields that are rejected for lack of a column.
     fn examine<'b>(
         &mut self,
-        routes: &TopicRoutes<T>,
-        mapping: &Mapping<T>,
+        routes: &TopicRoutes,
+        mapping: &Mapping,
         records: &[Record<'b>],
         arena: &'b RecordArena,
     ) -> RejectedFields<'b> {
@@ -552,12 +552,12 @@ fn for_dropped_table(table: &TableName, sql: &str) -> String {
     [warning.as_str()].into_iter().chain(sql.lines()).map(comment).collect()
 }
 
-fn id_of<T>(mapping: &Mapping<T>) -> MappingId {
+fn id_of(mapping: &Mapping) -> MappingId {
     (mapping.section.index, mapping.section.named_table().cloned())
 }
 
 /// Returns the columns that the options of a mapping name, and that its table lacks.
-fn missing_columns(section: &TableMappingSection, table: &impl Table) -> Vec<String> {
+fn missing_columns(section: &TableMappingSection, table: &dyn Table) -> Vec<String> {
     // With an expression, an entry of `columns` may name a parameter.
     if section.columns.values().any(|options| options.value.sql.is_some()) {
         return Vec::new();

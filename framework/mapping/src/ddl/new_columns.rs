@@ -26,9 +26,9 @@ use crate::route::topic::TopicRoutes;
 use crate::table::column::Table;
 
 /// The columns that a copy lacks for some rows.
-pub(super) struct CopyAddition<'m, T> {
-    mapping: &'m Mapping<T>,
-    factory: TableFactory<T>,
+pub(super) struct CopyAddition<'m> {
+    mapping: &'m Mapping,
+    factory: TableFactory,
     columns: Vec<AddedColumn>,
 }
 
@@ -70,13 +70,9 @@ impl Question {
     }
 }
 
-impl<'m, T: Table> CopyAddition<'m, T> {
+impl<'m> CopyAddition<'m> {
     /// Judges each column by the first of `rows` that has its field. Returns `None` without any column.
-    pub(super) fn new(
-        mapping: &'m Mapping<T>,
-        rows: &[JsonNode<'_>],
-        columns: Vec<NewColumn>,
-    ) -> Option<Self> {
+    pub(super) fn new(mapping: &'m Mapping, rows: &[JsonNode<'_>], columns: Vec<NewColumn>) -> Option<Self> {
         let factory = mapping.table_factory.filter(|_| !columns.is_empty())?;
         let layout = TableLayout { columns, ..TableLayout::default() };
         let name = TableName { schema: None, table: mapping.table.display() };
@@ -102,7 +98,7 @@ impl<'m, T: Table> CopyAddition<'m, T> {
 
             let places = Places::new(mapping, fields);
             let mut lacking = places.lacking_columns();
-            lacking.retain(|old| TypeKind::of(&*mapping.table, *old) == TypeKind::of(&added, nth));
+            lacking.retain(|old| TypeKind::of(&*mapping.table, *old) == TypeKind::of(&*added, nth));
             let replaced =
                 places.replaced_column(position, &lacking, matches!(old_value, OldValue::Certain(_)));
             AddedColumn {
@@ -133,7 +129,7 @@ impl<'m, T: Table> CopyAddition<'m, T> {
     }
 
     /// Returns what that is.
-    pub(super) fn question(&self, routes: &TopicRoutes<T>) -> Option<Question> {
+    pub(super) fn question(&self, routes: &TopicRoutes) -> Option<Question> {
         let table = &self.mapping.table;
         if let Some(question) = self.columns.iter().find_map(|added| self.rename_question(added, routes)) {
             return Some(question);
@@ -154,7 +150,7 @@ impl<'m, T: Table> CopyAddition<'m, T> {
         })
     }
 
-    fn rename_question(&self, added: &AddedColumn, routes: &TopicRoutes<T>) -> Option<Question> {
+    fn rename_question(&self, added: &AddedColumn, routes: &TopicRoutes) -> Option<Question> {
         let (mapping, (column, new_name)) = (self.mapping, added.replaced.as_ref()?);
         let Some(ColumnSource::Field(slot)) = mapping.sources[*column] else { return None };
         let (table, new) = (&mapping.table, &added.column.name);
@@ -232,7 +228,7 @@ impl<'m, T: Table> CopyAddition<'m, T> {
     }
 }
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Turns the error for unknown fields into the decision for which the sink does not add their columns.
     pub(super) fn ask_about_new_columns(&self, bad: &mut BadRecord) {
         if bad.reason == Reason::UnknownField
@@ -279,14 +275,14 @@ fn declaration<'s>(
 
 /// Compares the order of an event's fields with that of the table's columns. Key columns are left out, because
 /// a table that the sink has created begins with them.
-struct Places<'m, T> {
-    mapping: &'m Mapping<T>,
+struct Places<'m> {
+    mapping: &'m Mapping,
     /// The column that each field fills, if there is one.
     filled: Vec<Option<usize>>,
 }
 
-impl<'m, T: Table> Places<'m, T> {
-    fn new(mapping: &'m Mapping<T>, fields: &[String]) -> Self {
+impl<'m> Places<'m> {
+    fn new(mapping: &'m Mapping, fields: &[String]) -> Self {
         let column_of = |field: &String| {
             let source = Some(ColumnSource::Field(mapping.slot_for(field)?));
             Self::plain_columns(mapping).find(|column| mapping.sources[*column] == source)
@@ -295,7 +291,7 @@ impl<'m, T: Table> Places<'m, T> {
     }
 
     /// Returns the columns outside the key that take a field of the row.
-    fn plain_columns(mapping: &Mapping<T>) -> impl Iterator<Item = usize> {
+    fn plain_columns(mapping: &Mapping) -> impl Iterator<Item = usize> {
         (0..mapping.real_table().columns().len()).filter(|column| {
             matches!(mapping.sources[*column], Some(ColumnSource::Field(_))) && !mapping.key.contains(column)
         })
@@ -350,7 +346,7 @@ enum TypeKind {
 }
 
 impl TypeKind {
-    fn of(table: &impl Table, column: usize) -> Self {
+    fn of(table: &dyn Table, column: usize) -> Self {
         match table.class(column) {
             Some(Class::Integer | Class::Unsigned | Class::Year) => Self::Integer,
             // MySQL's boolean is a small integer, and arrives as one.

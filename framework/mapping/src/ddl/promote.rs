@@ -35,8 +35,8 @@ const SHAPES: [(FieldShape, ColumnType); 8] = [
 ];
 
 /// The move of one field, with what its values so far allow.
-pub(super) struct Promotion<T> {
-    table: Arc<T>,
+pub(super) struct Promotion {
+    table: Arc<dyn Table>,
     dialect: &'static SqlDialect,
     forms: &'static JsonForms,
     /// The index of the column for unknown fields.
@@ -45,28 +45,24 @@ pub(super) struct Promotion<T> {
     /// The name of the field's own column, or why it cannot have one.
     target: Result<String, String>,
     target_exists: bool,
-    candidates: Vec<Candidate<T>>,
+    candidates: Vec<Candidate>,
     is_found: bool,
     /// Whether some row has a value in both columns.
     has_conflict: bool,
 }
 
 /// A column that could take the field, and the way in which SQL would convert the values for it.
-struct Candidate<T> {
+struct Candidate {
     shape: FieldShape,
     new_type: ColumnType,
-    table: Arc<T>,
+    table: Arc<dyn Table>,
     column: usize,
     converter: ColumnConverter,
 }
 
-impl<T: Table> Promotion<T> {
+impl Promotion {
     /// Returns `None` if the database has no SQL for JSON.
-    pub(super) fn new(
-        mapping: &Mapping<T>,
-        collecting: &CollectingColumn,
-        path: Vec<String>,
-    ) -> Option<Self> {
+    pub(super) fn new(mapping: &Mapping, collecting: &CollectingColumn, path: Vec<String>) -> Option<Self> {
         let factory = mapping.table_factory?;
         let dialect = factory.dialect;
         let existing = collecting.column_for(&path);
@@ -85,8 +81,8 @@ impl<T: Table> Promotion<T> {
                     reading: None,
                     zone: mapping.converters[collecting.index].form.zone.clone(),
                 };
-                let converter = ColumnConverter::new(&table, 0, form, None);
-                Candidate { shape, new_type, table: Arc::new(table), column: 0, converter }
+                let converter = ColumnConverter::new(&*table, 0, form, None);
+                Candidate { shape, new_type, table: Arc::from(table), column: 0, converter }
             }
         };
         Some(Self {
@@ -184,7 +180,7 @@ impl<T: Table> Promotion<T> {
             .map_or_else(|| Ok(layout.add(&self.table.sql(), self.dialect)), Err)
     }
 
-    fn updates(&self, target: &str, chosen: &Candidate<T>) -> String {
+    fn updates(&self, target: &str, chosen: &Candidate) -> String {
         let source = &self.table.columns()[self.source];
         let (table, column) = (self.table.sql(), self.table.quoted(&source.name));
         let field_at = |depth: usize| StoredField {
@@ -216,8 +212,8 @@ impl<T: Table> Promotion<T> {
 }
 
 /// Returns the name of a new column that the mapping would fill with a field, without a change to its options.
-fn new_column_name<T: Table>(
-    mapping: &Mapping<T>,
+fn new_column_name(
+    mapping: &Mapping,
     collecting: &CollectingColumn,
     path: &[String],
 ) -> Result<String, String> {
@@ -236,7 +232,7 @@ fn new_column_name<T: Table>(
     }
 }
 
-impl<T: Table> Candidate<T> {
+impl Candidate {
     /// Returns whether the SQL for the shape gives this column the same values as the sink does.
     fn is_reproducible(&self, dialect: &SqlDialect) -> bool {
         let converter = &self.converter;

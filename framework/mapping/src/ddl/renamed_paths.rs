@@ -9,19 +9,18 @@ use crate::config::FieldPath;
 use crate::config::quoting::{toml_key, toml_string, toml_value};
 use crate::map::mapping::Mapping;
 use crate::route::topic::TopicRoutes;
-use crate::table::column::Table;
 
 /// A top-level field of a copy's rows that has a new name.
-pub(super) struct RenamedField<'r, T> {
-    pub(super) mapping: &'r Mapping<T>,
+pub(super) struct RenamedField<'r> {
+    pub(super) mapping: &'r Mapping,
     /// The slot of the old name.
     pub(super) slot: usize,
     pub(super) new_name: &'r str,
 }
 
-impl<T: Table> RenamedField<'_, T> {
+impl RenamedField<'_> {
     /// Returns each new line, followed by its mapping if that is another one.
-    pub(super) fn new_lines(&self, routes: &TopicRoutes<T>) -> Vec<String> {
+    pub(super) fn new_lines(&self, routes: &TopicRoutes) -> Vec<String> {
         let section = &self.mapping.section;
         let own_source = section.when.only(|path| field_position(path).is_none());
 

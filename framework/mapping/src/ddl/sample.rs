@@ -7,7 +7,7 @@ use oncesink_engine::Record;
 
 use super::sql::TableLayout;
 use super::{column_inputs, limits};
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::config::naming::suggests_identifier;
 use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
@@ -19,7 +19,6 @@ use crate::map::mapping::Mapping;
 use crate::route::router::RecordRouter;
 use crate::route::step::RowAction;
 use crate::route::topic::{TableRoute, TopicRoutes};
-use crate::table::column::Table;
 
 const SAMPLED: &str =
     "-- These records have no schema. The types fit the sampled values; other values may not fit.\n";
@@ -30,13 +29,13 @@ pub(super) struct SampledLayout {
     pub(super) lacks_schema: bool,
 }
 
-impl<T: Table> TopicRoutes<T> {
+impl TopicRoutes {
     /// Returns each mapping that has a table of its own, with the records that may concern it. None of the
     /// tables must be open.
     pub(super) fn mappings_with_records<'s, 'r>(
         &self,
         records: &'s [Record<'r>],
-    ) -> Vec<(&Mapping<T>, Cow<'s, [Record<'r>]>)> {
+    ) -> Vec<(&Mapping, Cow<'s, [Record<'r>]>)> {
         let mut by_table = self.records_by_table(records);
         let mut records_of = |section: &TableMappingSection| match section.table_pattern() {
             None => Some(Cow::Borrowed(records)),
@@ -50,7 +49,7 @@ impl<T: Table> TopicRoutes<T> {
     }
 }
 
-impl<T: Table> TableFactory<T> {
+impl TableFactory {
     /// See [`OfflineConnector::ddl`](crate::offline::OfflineConnector::ddl).
     pub(crate) fn sampled(
         self,
@@ -82,7 +81,7 @@ impl<T: Table> TableFactory<T> {
         topic: &str,
         records: &[Record<'_>],
         primary_key: &dyn Fn(&TableName) -> Vec<String>,
-    ) -> Result<TopicMappings<T>, String> {
+    ) -> Result<SinkMappings, String> {
         let compile = |mut section: TableMappingSection| {
             if section.write_mode == WriteMode::Skip {
                 return Ok(TableRoute::Skip(section.when));
@@ -100,7 +99,7 @@ impl<T: Table> TableFactory<T> {
             routes.push(compile(section).map_err(|why| format!("{name}: {why}"))?);
         }
 
-        let mut mappings = TopicMappings::default();
+        let mut mappings = SinkMappings::default();
         mappings.add_sections(topic, routes);
         mappings.with_tables_of(topic, records, compile)
     }
@@ -108,8 +107,8 @@ impl<T: Table> TableFactory<T> {
     /// Returns the table for one mapping, or `None` if no record has a row for it.
     pub(super) fn sampled_layout(
         self,
-        topic: &TopicRoutes<T>,
-        mapping: &Mapping<T>,
+        topic: &TopicRoutes,
+        mapping: &Mapping,
         records: &[Record<'_>],
     ) -> Result<Option<SampledLayout>, String> {
         let arena = RecordArena::default();

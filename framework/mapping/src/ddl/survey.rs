@@ -45,19 +45,19 @@ pub trait FieldSurvey: Send {
     fn promotion(&self, field: &str) -> Option<Result<String, String>>;
 }
 
-pub(super) struct ColumnSurvey<T> {
-    table: Arc<T>,
+pub(super) struct ColumnSurvey {
+    table: Arc<dyn Table>,
     column: usize,
     /// For each top-level field, the paths of the values in it.
     names: BTreeMap<String, BTreeSet<String>>,
-    promotions: Vec<Promotion<T>>,
+    promotions: Vec<Promotion>,
 }
 
-impl<T: Table> ColumnSurvey<T> {
+impl ColumnSurvey {
     /// Returns `None` if the mapping does not collect fields.
     pub(super) fn new(
-        routes: &TopicRoutes<T>,
-        mapping: &Mapping<T>,
+        routes: &TopicRoutes,
+        mapping: &Mapping,
         records: &[Record<'_>],
         promoted: &[String],
     ) -> Option<Self> {
@@ -118,7 +118,7 @@ fn add_paths(paths: &mut BTreeSet<String>, path: &str, raw: &str, depth: usize) 
     }
 }
 
-impl<T: Table> FieldSurvey for ColumnSurvey<T> {
+impl FieldSurvey for ColumnSurvey {
     fn column(&self) -> String {
         format!("{}.{}", self.table.display(), self.table.columns()[self.column].name)
     }

@@ -16,7 +16,7 @@ use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
 use crate::row::RowBuilder;
-use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::column::AcceptedValueKind;
 
 /// What the rows for one table have had.
 #[derive(Default)]
@@ -27,7 +27,7 @@ struct TableSample {
 }
 
 /// Returns a warning for each table that has both unfilled columns and unused fields.
-pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {
+pub(super) fn warnings(topic: &TopicRoutes, records: &[Record<'_>]) -> Vec<Diagnostic> {
     let arena = RecordArena::default();
     let mut router = RecordRouter::new(topic, &arena);
     let mut builders = BTreeMap::new();
@@ -56,7 +56,7 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
 }
 
 impl TableSample {
-    fn add<T: Table>(&mut self, step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) {
+    fn add(&mut self, step: &RowStep<'_, '_>, row: &RowBuilder<'_>) {
         let mapping = step.mapping;
         let with_default = &mapping.table.behaviour().columns_with_default;
         for (index, column) in mapping.real_table().columns().iter().enumerate() {

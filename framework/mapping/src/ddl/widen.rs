@@ -8,7 +8,7 @@ use crate::dialect::capability::Class;
 use crate::dialect::types::ColumnType;
 use crate::route::step::RowStep;
 use crate::row::RowBuilder;
-use crate::table::column::{Cell, Table};
+use crate::table::column::Cell;
 
 /// The length that is tried first for a column that needs one. An index has room for three such columns.
 const USUAL_LENGTH: usize = 255;
@@ -24,7 +24,7 @@ pub(super) struct TypeChange {
     pub(super) statement: Result<String, String>,
 }
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Returns the change to a wider type of the same kind that accepts the row's value.
     pub(super) fn widening(&self, row: &RowBuilder<'_>, index: usize) -> Option<TypeChange> {
         let dialect = self.mapping.table_factory?.dialect;

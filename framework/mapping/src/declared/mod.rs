@@ -8,6 +8,7 @@ use crate::dialect::SqlDialect;
 use crate::dialect::capability::Class;
 use crate::dialect::types::ColumnType;
 use crate::statement::{NAME, Parameter, Statement};
+use crate::table::column::Table;
 use crate::table::column::{AcceptedValueKind, Column};
 use crate::value::ValueInterpretation;
 
@@ -152,20 +153,35 @@ impl DeclaredTable {
 
 /// The functions with which a connector builds its tables from SQL declarations. They suffice to implement
 /// [`OfflineConnector`](crate::offline::OfflineConnector).
-#[derive(Debug)]
-pub struct TableFactory<T> {
+#[derive(Clone, Copy, Debug)]
+pub struct TableFactory {
     /// The dialect of the connector's database.
     pub dialect: &'static SqlDialect,
-    /// Builds a table as the connector would read it from the catalog.
-    pub table: fn(&DeclaredTable) -> T,
-    /// Returns the first table with the columns of the second one appended.
-    pub extended: fn(&T, T) -> T,
+    /// See [`DeclarableTable::declared`].
+    pub(crate) table: fn(&DeclaredTable) -> Box<dyn Table>,
+    /// See [`DeclarableTable::extended`].
+    pub(crate) extended: Extension,
 }
 
-impl<T> Clone for TableFactory<T> {
-    fn clone(&self) -> Self {
-        *self
+type Extension = fn(&dyn Table, Box<dyn Table>) -> Box<dyn Table>;
+
+/// A connector's table that can be built without asking its database.
+pub trait DeclarableTable: Table + Sized {
+    /// Builds a table as the connector would read it from the catalog.
+    fn declared(declared: &DeclaredTable) -> Self;
+
+    /// Returns this table with the columns of another one appended.
+    #[must_use]
+    fn extended(&self, more: Self) -> Self;
+}
+
+impl TableFactory {
+    /// Returns the factory for tables of the type `T`.
+    pub const fn new<T: DeclarableTable>(dialect: &'static SqlDialect) -> Self {
+        Self {
+            dialect,
+            table: |declared| Box::new(T::declared(declared)),
+            extended: |table, more| Box::new(table.downcast::<T>().extended(more.downcast_box())),
+        }
     }
 }
-
-impl<T> Copy for TableFactory<T> {}

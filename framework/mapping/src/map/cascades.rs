@@ -6,14 +6,13 @@
 use std::sync::OnceLock;
 
 use super::mapping::Mapping;
-use crate::table::column::Table;
 use crate::table::object::TableObject;
 
 pub(crate) const DECIDE_CASCADES: &str = "If the source logs cascades, set source_cascades = \"logged\". If the \
     application changes the child rows itself, set source_cascades = \"children-first\". Otherwise, set \
     source_cascades = \"accept-orphans\", which leaves them in the copy";
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns the foreign keys to a copy whose actions replica mode has turned off, each with whether it has
     /// one for deletes. There are none once `source_cascades` is set.
     pub(crate) fn undecided_cascades(&self) -> impl Iterator<Item = (String, bool)> {

@@ -9,10 +9,9 @@ use crate::dialect::ddl::ColumnChange;
 use crate::dialect::mode::Mode;
 use crate::dialect::operands::ParameterUse;
 use crate::dialect::types::{ColumnType, KEY_LENGTH};
-use crate::table::column::Table;
 use oncesink_engine::internal::names;
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Sets `exact_columns` and `keys_with_times`. The converters and the merge rules must be complete.
     pub(super) fn choose_exact_columns(&mut self) {
         // Totals merge keys on purpose, and an imported sink must write what its predecessor wrote.

@@ -4,7 +4,6 @@ use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::source::ColumnSource;
 use crate::config::naming::FieldNaming;
 use crate::decode::json_merge::{is_equivalent, is_too_deep, object};
-use crate::table::column::Table;
 
 /// A column for unknown fields, together with the fields that no longer belong in it.
 #[derive(Clone, Debug)]
@@ -71,7 +70,7 @@ impl CollectingColumn {
     }
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns the column that receives the unknown fields, unless it also has another source.
     pub(crate) fn collecting_column(&self) -> Option<CollectingColumn> {
         let UnknownFieldPolicy::Column(index) = self.unknown else { return None };

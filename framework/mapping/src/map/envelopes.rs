@@ -6,7 +6,6 @@
 use super::mapping::Mapping;
 use super::source::ColumnSource;
 use crate::decode::document::Document;
-use crate::table::column::Table;
 
 const MEMBERS: [&str; 2] = ["schema", "payload"];
 
@@ -18,7 +17,7 @@ pub(crate) struct DoubtfulEnvelopes {
     pub(crate) of_keys: bool,
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Sets `doubtful_envelopes`. The sources and the flattener must be complete.
     pub(super) fn choose_envelope_checks(&mut self) {
         // A selection has no option that keeps an envelope.

@@ -8,10 +8,10 @@ use super::projection::{UnmappedFields, paths};
 use crate::decode::BRANCH_FIELD;
 use crate::decode::error::RecordError;
 use crate::dialect::capability::Class;
-use crate::table::column::{Column, Table};
+use crate::table::column::Column;
 use crate::value::ConversionError;
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns the bad record for a value that does not fit its column.
     #[cold]
     pub(crate) fn value_error(

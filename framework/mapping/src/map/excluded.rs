@@ -16,7 +16,6 @@ use crate::config::quoting::{extended_list, toml_key};
 use crate::decode::arena::RecordArena;
 use crate::decode::json;
 use crate::decode::text::TextFormat;
-use crate::table::column::Table;
 use crate::value::{self, ConversionError, Value};
 
 /// The deepest nesting above an excluded field. It bounds the stack and the time.
@@ -30,7 +29,7 @@ pub(crate) struct TwofoldEntry {
     pub(crate) outside: Exclusions,
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Sets `cuts`. Fails if a column would store an excluded field, or if an entry has two possible
     /// meanings.
     pub(super) fn choose_cut_columns(&mut self) -> Result<(), Explanation> {

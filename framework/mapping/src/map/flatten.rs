@@ -24,7 +24,6 @@ use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::object::FieldValue;
 use crate::decode::schema::{LogicalType, Schema};
-use crate::table::column::Table;
 use crate::value::{Value, is_same};
 
 /// Flattens the rows of one table mapping.
@@ -62,7 +61,7 @@ pub(crate) struct NameClash<'b> {
 
 impl RowFlattener {
     /// Returns `None` if the mapping does not have the option `flatten`.
-    pub(crate) fn new<T: Table>(mapping: &Mapping<T>) -> Option<Self> {
+    pub(crate) fn new(mapping: &Mapping) -> Option<Self> {
         let named =
             |(slot, projection): &(usize, Projection)| (mapping.slots[*slot].clone(), projection.clone());
         let separator = mapping.section.flatten.clone()?;
@@ -179,7 +178,7 @@ impl RowFlattener {
     }
 }
 
-fn literal_slots<T: Table>(mapping: &Mapping<T>) -> BTreeMap<usize, usize> {
+fn literal_slots(mapping: &Mapping) -> BTreeMap<usize, usize> {
     let mut slots = BTreeMap::new();
     for (index, (column, source)) in mapping.table.columns().iter().zip(&mapping.sources).enumerate() {
         let has_path =

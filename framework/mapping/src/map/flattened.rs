@@ -9,10 +9,10 @@ use crate::decode::arena::RecordArena;
 use crate::decode::debezium::{DELETED, is_unavailable, may_be_unavailable, mentions_unavailable};
 use crate::decode::document::{Document, RowLocation};
 use crate::dialect::tokens::SqlTokenKind;
-use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::column::AcceptedValueKind;
 use crate::value::{Value, ValueInterpretation};
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns whether a value is the placeholder, so that its column must keep its current value.
     #[inline(always)]
     pub(crate) fn is_omission_placeholder<'b>(&self, value: &Value<'b>, arena: &'b RecordArena) -> bool {

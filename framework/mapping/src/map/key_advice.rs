@@ -13,12 +13,11 @@ use oncesink_engine::internal::path::Path;
 use super::mapping::{Mapping, TombstonePolicy};
 use super::source::ColumnSource;
 use crate::config::quoting::{toml_key, toml_string};
-use crate::table::column::Table;
 
 /// The cost of filling a key column from the record key.
 pub(crate) const MERGES_EQUAL_KEYS: &str = "which merges records with equal keys into one row";
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns whether a key column is filled from the record key by the option `key_from`.
     pub(crate) fn takes_key_by_default(&self, column: usize) -> bool {
         matches!(self.sources[column], Some(ColumnSource::KeyColumn { .. }))

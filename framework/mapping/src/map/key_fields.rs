@@ -9,7 +9,6 @@ use super::source::ColumnSource;
 use crate::config::{FieldPath, TableMappingSection};
 use crate::decode::document::Document;
 use crate::decode::error::RecordError;
-use crate::table::column::Table;
 use oncesink_engine::internal::path::Path;
 
 /// The field that Debezium's router adds to the key when it sends several source tables to one topic.
@@ -83,7 +82,7 @@ impl SourcePart {
     }
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns the parts of the record key that fill key columns, or `None` if that key does not identify the
     /// row. A mapping with sums combines the records of different keys on purpose.
     pub(crate) fn find_identity(&self) -> Option<Projection> {

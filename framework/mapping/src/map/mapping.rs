@@ -33,13 +33,13 @@ use crate::value::{ColumnReadOptions, Zone};
 
 /// Says how the records of one table mapping become rows of its table.
 #[derive(Debug)]
-pub struct Mapping<T> {
+pub(crate) struct Mapping {
     /// The target table.
-    pub table: Arc<T>,
+    pub(crate) table: Arc<dyn Table>,
     /// How rows are written.
-    pub mode: Mode,
+    pub(crate) mode: Mode,
     /// The indices of the key columns, in the order of the configuration.
-    pub key: Vec<usize>,
+    pub(crate) key: Vec<usize>,
     /// Whether the key is the table's primary key, because the option `key` is not set.
     pub(crate) infers_key: bool,
     /// The key that the inferred one has replaced. If it is set, a record must name the fields of its key.
@@ -138,9 +138,9 @@ pub struct Mapping<T> {
     pub(crate) unlisted_csv_fields: Vec<String>,
     pub(crate) state: TableState,
     /// This is present if DDL can be generated for the table.
-    pub(crate) table_factory: Option<crate::declared::TableFactory<T>>,
+    pub(crate) table_factory: Option<crate::declared::TableFactory>,
     /// Present if columns have SQL expressions. `table` then ends with their parameter columns.
-    pub(crate) binding: Option<crate::map::expression::ExpressionBinding<T>>,
+    pub(crate) binding: Option<crate::map::expression::ExpressionBinding>,
 }
 
 /// What happens to a field that has no column.
@@ -162,18 +162,13 @@ pub(crate) enum TombstonePolicy {
     Write,
 }
 
-impl<T: Table> Mapping<T> {
-    /// Compiles the options of a table mapping against a table.
-    /// [`TopicMappings::compile`](crate::plan::TopicMappings::compile) does this for all mappings of a sink.
-    ///
-    /// # Errors
-    /// Returns a message that says which option does not fit the table, and how to fix it.
-    pub fn of(section: TableMappingSection, table: Arc<T>) -> Result<Self, String> {
-        Self::compile(section, table).map_err(|why| why.text)
-    }
-
-    /// Like [`Self::of`], but the error has the decision that the mapping needs.
-    pub(crate) fn compile(mut section: TableMappingSection, table: Arc<T>) -> Result<Self, Explanation> {
+impl Mapping {
+    /// Compiles the options of a table mapping against a table. The error says which option does not fit the
+    /// table, and how to fix it.
+    pub(crate) fn compile(
+        mut section: TableMappingSection,
+        table: Arc<dyn Table>,
+    ) -> Result<Self, Explanation> {
         if let Some((name, keys)) = section.columns.iter().find(|(_, keys)| keys.value.sql.is_some()) {
             let message = format!("columns.{name}: {}", crate::config::UNSUPPORTED_EXPRESSION);
             return Err(keys.mistake(&message).into());
@@ -240,7 +235,7 @@ impl<T: Table> Mapping<T> {
     /// Returns a mapping in which no column has a source yet.
     fn without_sources(
         section: &TableMappingSection,
-        table: Arc<T>,
+        table: Arc<dyn Table>,
         key: Vec<usize>,
     ) -> Result<Self, String> {
         let unknown = match &section.unknown_fields {
@@ -326,9 +321,7 @@ impl<T: Table> Mapping<T> {
 
     /// Returns a mapping that never calls [`Table::encode_typed`]. Tests use it to check that a connector
     /// encodes a typed value in the same way as its JSON.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn without_typed_values(mut self) -> Self {
+    pub(crate) fn without_typed_values(mut self) -> Self {
         self.converters.iter_mut().for_each(|converter| converter.takes_typed = false);
         self
     }
@@ -447,7 +440,7 @@ impl<T: Table> Mapping<T> {
 }
 
 /// Returns the indices of the key columns, after checking that the table can be written by them in this mode.
-fn checked_key_columns<T: Table>(section: &TableMappingSection, table: &T) -> Result<Vec<usize>, String> {
+fn checked_key_columns(section: &TableMappingSection, table: &dyn Table) -> Result<Vec<usize>, String> {
     let key = section.key.iter().map(|name| column_of(table, "key", name)).collect::<Result<Vec<_>, _>>()?;
     if let Some(double) = section
         .key
@@ -470,7 +463,7 @@ fn checked_key_columns<T: Table>(section: &TableMappingSection, table: &T) -> Re
 }
 
 /// Refuses the options that a connector would otherwise ignore, so that it wrote wrong rows.
-fn check_supported<T: Table>(section: &TableMappingSection, table: &T) -> Result<(), String> {
+fn check_supported(section: &TableMappingSection, table: &dyn Table) -> Result<(), String> {
     let merges = table.applies_updates_and_merges();
     refuse_options(&[
         ("sql", section.sql.is_some() && table.dialect().is_none()),
@@ -506,11 +499,7 @@ pub(crate) fn required_capabilities(section: &TableMappingSection) -> Vec<Option
 }
 
 /// Fails unless it can be decided for any two values of a key column whether they are the same key.
-pub(crate) fn check_key_column<T: Table>(
-    table: &T,
-    dialect: &SqlDialect,
-    index: usize,
-) -> Result<(), String> {
+pub(crate) fn check_key_column(table: &dyn Table, dialect: &SqlDialect, index: usize) -> Result<(), String> {
     let Some(column) = table.columns().get(index) else { return Ok(()) };
     let why = match table.class(index) {
         Some(class) => (dialect.capabilities.as_key)(class).refusal().map(ToOwned::to_owned),
@@ -527,11 +516,11 @@ pub(crate) fn check_key_column<T: Table>(
     }
 }
 
-fn is_constrained<T: Table>(table: &T, index: usize) -> bool {
+fn is_constrained(table: &dyn Table, index: usize) -> bool {
     table.columns().get(index).is_some_and(|column| column.not_null || column.required)
 }
 
-fn primary_key<T: Table>(table: &T, section: &TableMappingSection) -> Result<Vec<String>, String> {
+fn primary_key(table: &dyn Table, section: &TableMappingSection) -> Result<Vec<String>, String> {
     let key = table.primary_key();
     if !key.is_empty() {
         return Ok(key);
@@ -544,13 +533,13 @@ fn primary_key<T: Table>(table: &T, section: &TableMappingSection) -> Result<Vec
     ))
 }
 
-pub(crate) fn column_of<T: Table>(table: &T, what: &str, name: &str) -> Result<usize, String> {
+pub(crate) fn column_of(table: &dyn Table, what: &str, name: &str) -> Result<usize, String> {
     table.columns().iter().position(|column| column.name == name).ok_or_else(|| {
         format!("{what}: table {} has no column {name:?} (it has {})", table.display(), column_names(table))
     })
 }
 
-fn extra_column<T: Table>(target: &T, name: &str, section: &TableMappingSection) -> Result<usize, String> {
+fn extra_column(target: &dyn Table, name: &str, section: &TableMappingSection) -> Result<usize, String> {
     let prefix = if section.merges_unknown_fields { "merge" } else { "column" };
     let found = target.columns().iter().enumerate().find(|(_, column)| column.name == name);
     let Some((index, column)) = found else {
@@ -573,6 +562,6 @@ fn extra_column<T: Table>(target: &T, name: &str, section: &TableMappingSection)
     Ok(index)
 }
 
-fn column_names<T: Table>(table: &T) -> String {
+fn column_names(table: &dyn Table) -> String {
     names::list(table.columns().iter().map(|column| column.name.as_str()))
 }

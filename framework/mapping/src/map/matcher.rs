@@ -14,7 +14,6 @@ use super::projection::UnmappedFieldPart;
 use crate::config::naming::{FieldNaming, lower_case};
 use crate::decode::error::RecordError;
 use crate::decode::json::{self};
-use crate::table::column::Table;
 
 /// Matches field names to the columns that are filled by name, according to the option `names`.
 #[derive(Clone, Debug, Default)]
@@ -140,7 +139,7 @@ impl NameMatcher {
     }
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns the slot that a field goes to, by its exact name or according to `names`.
     pub(crate) fn slot_for(&self, field: &str) -> Option<usize> {
         self.slot(field).or_else(|| self.matcher.matches(field).first().copied())

@@ -16,7 +16,6 @@ use crate::decode::arena::RecordArena;
 use crate::dialect::capability::Class;
 use crate::map::mapping::{Mapping, column_of};
 use crate::map::source::ColumnSource;
-use crate::table::column::Table;
 use crate::value::non_finite::NonFinite;
 use crate::value::{self, ConversionError, Value};
 use oncesink_engine::internal::path::Path;
@@ -41,7 +40,7 @@ pub struct MergeRules {
 }
 
 impl MergeRules {
-    pub(crate) fn from_mapping<T: Table>(mapping: &Mapping<T>) -> Result<Self, String> {
+    pub(crate) fn from_mapping(mapping: &Mapping) -> Result<Self, String> {
         let accepted_indexes = mapping.section.accept_unique_indexes.clone();
         let mut merge = Self { accepted_indexes, fields: mapping.merged_column()?, ..Self::default() };
 
@@ -96,18 +95,14 @@ impl MergeRules {
 }
 
 /// Returns whether a column holds only the position within a MySQL binlog file.
-fn is_binlog_offset<T: Table>(mapping: &Mapping<T>, column: usize) -> bool {
+fn is_binlog_offset(mapping: &Mapping, column: usize) -> bool {
     mapping.section.is_debezium
         && matches!(&mapping.sources[column], Some(ColumnSource::Value(path)) if *path == ["source", "pos"])
 }
 
 /// Checks that records can update a column, and returns its index. `against` is a reason to refuse it that
 /// the caller has found.
-fn check_updatable<T: Table>(
-    mapping: &Mapping<T>,
-    index: usize,
-    against: Option<&str>,
-) -> Result<usize, String> {
+fn check_updatable(mapping: &Mapping, index: usize, against: Option<&str>) -> Result<usize, String> {
     let column = &mapping.table.columns()[index];
     let why = match against {
         _ if mapping.converters[index].detail.element.is_some() => "use a column that holds a single value",
@@ -124,7 +119,7 @@ fn check_updatable<T: Table>(
 }
 
 /// Returns the column that `newer` refers to, either by its name or by the field path that is mapped to it.
-fn version_column<T: Table>(mapping: &Mapping<T>, word: &str) -> Result<usize, String> {
+fn version_column(mapping: &Mapping, word: &str) -> Result<usize, String> {
     let named = column_of(&*mapping.table, "it is not a field path", word);
     let (Err(_), Ok(place)) = (&named, FieldPath::try_from(word.to_owned())) else { return named };
 

@@ -17,10 +17,9 @@ use crate::config::naming::FieldNaming;
 use crate::config::quoting::toml_key;
 use crate::decode::debezium::DELETED;
 use crate::decode::json;
-use crate::table::column::Table;
 use crate::value::Value;
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Creates a warning whose subject is the table, for its definition.
     pub(crate) fn table_warning(&self, code: &'static str, message: impl Into<Explanation>) -> Diagnostic {
         Diagnostic::explained(code, message.into()).about(self.table.display())
@@ -38,9 +37,9 @@ impl<T: Table> Mapping<T> {
 }
 
 /// Describes fields that have no column, and suggests a fix if the cause can be recognized.
-pub(crate) fn without_column<T: Table>(
+pub(crate) fn without_column(
     left: &UnmappedFields<'_>,
-    mapping: &Mapping<T>,
+    mapping: &Mapping,
     cells: &[Option<Value<'_>>],
 ) -> String {
     let places = paths(left);
@@ -89,10 +88,10 @@ pub(crate) fn without_column<T: Table>(
 }
 
 /// Returns a column that the row's `cells` leave empty, and that `flatten = "_"` would fill from this field.
-pub(crate) fn flattened_column<'m, T: Table>(
+pub(crate) fn flattened_column<'m>(
     field: &str,
     rest: &UnmappedFieldPart<'_>,
-    mapping: &'m Mapping<T>,
+    mapping: &'m Mapping,
     cells: &[Option<Value<'_>>],
 ) -> Option<&'m str> {
     let section = &mapping.section;
@@ -114,7 +113,7 @@ fn flatten_advice(columns: &str) -> String {
 }
 
 /// Describes a field that is not ignored because it differs from an unfilled column only by case.
-pub(crate) fn near_miss<T: Table>(place: &str, column: &str, mapping: &Mapping<T>) -> String {
+pub(crate) fn near_miss(place: &str, column: &str, mapping: &Mapping) -> String {
     format!(
         "field {} differs only by case from column {}.{column}, which the record does not fill, so it is not \
          ignored; set names = \"ignore-case\", or set columns.{column} to the field path to use",
@@ -140,7 +139,7 @@ fn listed<'w>(places: &[String], noun: (&str, &str), verb: (&'w str, &'w str)) -
 }
 
 /// Explains why fields do not go to columns that have the same name, or another spelling of it.
-fn alike<T: Table>(places: &[String], mapping: &Mapping<T>) -> String {
+fn alike(places: &[String], mapping: &Mapping) -> String {
     let section = &mapping.section;
     let found: Vec<(&String, &str)> = places
         .iter()

@@ -9,9 +9,8 @@ use super::source::ColumnSource;
 use crate::config::MovedRowsAction;
 use crate::decode::key::RecordKey;
 use crate::dialect::mode::Mode;
-use crate::table::column::Table;
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns whether a delete event removes or marks its row.
     pub(crate) fn applies_delete_events(&self) -> bool {
         let events = self.section.events;

@@ -10,9 +10,9 @@ use std::ops::Range;
 use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::source::ColumnSource;
 use crate::config::quoting::toml_key;
-use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::column::AcceptedValueKind;
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Sets `null_groups`, `unclearable` and `covered_by_optional`. The sources and the expressions must be
     /// known.
     pub(crate) fn choose_nullable_cells(&mut self) {

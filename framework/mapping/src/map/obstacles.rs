@@ -8,10 +8,9 @@ use oncesink_engine::{Diagnostic, Failure};
 use super::mapping::Mapping;
 use crate::dialect::command::SqlCommand;
 use crate::dialect::mode::Mode;
-use crate::table::column::Table;
 use crate::table::object::{TableObject, require_policies};
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Fails if row-level security allows no row for a command that the mapping can run.
     pub(crate) fn require_policies(&self) -> Result<(), Failure> {
         let is_needed = |command| !self.section.is_read_only() && self.runs(command);

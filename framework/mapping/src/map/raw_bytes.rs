@@ -14,13 +14,13 @@ use crate::decode::arena::RecordArena;
 use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::dialect::mode::Mode;
-use crate::table::column::{AcceptedValueKind, Cell, Table};
+use crate::table::column::{AcceptedValueKind, Cell};
 use crate::value::{self, ColumnReadOptions, Value, ValueInterpretation};
 
 /// The greatest length of a binary column whose values must have that length.
 const FIXED_LENGTH_MAX: usize = 255;
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns the cell of a binary column for a part of a record.
     #[inline]
     pub(crate) fn raw_cell<'b>(

@@ -11,7 +11,6 @@ use super::projection::{UnmappedFieldPart, UnmappedFields};
 use crate::decode::arena::RecordArena;
 use crate::decode::error::RecordError;
 use crate::decode::object::{FieldList, FieldValue, Object};
-use crate::table::column::Table;
 use crate::value::Value;
 
 /// The number of field lists for which the assignment to slots is remembered.
@@ -58,7 +57,7 @@ struct FieldSlotAssignment<'b> {
 }
 
 impl<'b> FieldSlotAssignment<'b> {
-    fn new<T: Table>(list: &Rc<FieldList<'b>>, mapping: &Mapping<T>) -> Self {
+    fn new(list: &Rc<FieldList<'b>>, mapping: &Mapping) -> Self {
         let (mut fields, mut unmapped, mut next_slot) = (vec![None; mapping.slots.len()], Vec::new(), 0);
         for (nth, name) in list.names.iter().enumerate() {
             // Fields mostly come in the order of the columns, which saves hashing their names.
@@ -106,7 +105,7 @@ impl<'b> FieldSlotAssignment<'b> {
     }
 
     /// Assigns the fields that match a column according to the option `names`.
-    fn match_similar_names<T: Table>(&mut self, mapping: &Mapping<T>) -> Result<(), RecordError> {
+    fn match_similar_names(&mut self, mapping: &Mapping) -> Result<(), RecordError> {
         let shared = mapping.matcher.shared.iter().filter_map(|slot| self.fields[*slot]);
         let candidates = self.unmapped.iter().copied().chain(shared).map(|nth| (&*self.list.names[nth], nth));
         for (slot, _, nth) in mapping.matcher.assign(candidates, |slot| self.fields[slot].is_some())? {
@@ -117,7 +116,7 @@ impl<'b> FieldSlotAssignment<'b> {
     }
 
     /// Forgets the fields that `unknown_fields = "ignore"` drops, unless a later step has to look at them.
-    fn drop_ignored<T: Table>(&mut self, mapping: &Mapping<T>) {
+    fn drop_ignored(&mut self, mapping: &Mapping) {
         if mapping.unknown == UnknownFieldPolicy::Ignore
             && mapping.flatten.is_none()
             && self.fields.iter().any(Option::is_some)
@@ -130,7 +129,7 @@ impl<'b> FieldSlotAssignment<'b> {
 }
 
 impl<'b> RowFields<'b> {
-    pub(crate) fn new<T: Table>(mapping: &Mapping<T>) -> Self {
+    pub(crate) fn new(mapping: &Mapping) -> Self {
         Self {
             values: vec![None; mapping.slots.len()],
             unmapped: Vec::new(),
@@ -141,7 +140,7 @@ impl<'b> RowFields<'b> {
     }
 
     /// Returns how the current row spells the field in a slot, which the option `names` lets differ from it.
-    pub(crate) fn name_in<'n, T>(&'n self, slot: usize, mapping: &'n Mapping<T>) -> &'n str {
+    pub(crate) fn name_in<'n>(&'n self, slot: usize, mapping: &'n Mapping) -> &'n str {
         let in_row = self.assignments.first().and_then(|row| Some(&*row.list.names[row.fields[slot]?]));
         in_row.unwrap_or(&mapping.slots[slot])
     }
@@ -164,10 +163,10 @@ impl<'b> RowFields<'b> {
 
     /// Makes an object the current row.
     #[inline]
-    pub(crate) fn fill<T: Table>(
+    pub(crate) fn fill(
         &mut self,
         row: &Object<'b>,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         arena: &'b RecordArena,
     ) -> Result<(), RecordError> {
         if !self.assignments.first().is_some_and(|first| Rc::ptr_eq(&first.list, &row.list)) {
@@ -221,7 +220,7 @@ impl<'b> RowFields<'b> {
 
     /// Moves the assignment for a list of fields to the front, and makes it if necessary.
     #[inline(never)]
-    fn select_assignment<T: Table>(&mut self, list: &Rc<FieldList<'b>>, mapping: &Mapping<T>) {
+    fn select_assignment(&mut self, list: &Rc<FieldList<'b>>, mapping: &Mapping) {
         match self.assignments.iter().position(|known| Rc::ptr_eq(&known.list, list)) {
             Some(nth) => self.assignments[..=nth].rotate_right(1),
             None => {

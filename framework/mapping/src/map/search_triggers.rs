@@ -5,10 +5,9 @@
 
 use super::mapping::Mapping;
 use crate::config::quoting::extended_list;
-use crate::table::column::Table;
 use crate::table::object::TableObject;
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns the column that a trigger computes, if it is a search trigger.
     pub(crate) fn search_column_of(&self, trigger: &str) -> Option<&str> {
         self.table.objects().iter().find_map(|object| match object {

@@ -12,10 +12,9 @@ use oncesink_engine::Diagnostic;
 use super::mapping::Mapping;
 use super::source::ColumnSource;
 use crate::dialect::capability::Class;
-use crate::table::column::Table;
 use crate::value::Value;
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns whether the version comes from the `source` block of change events, flattened or not.
     pub(crate) fn has_source_version(&self) -> bool {
         // `__ts_ms` is the time at which the connector processed the event, which is valid for snapshots too.

@@ -12,7 +12,7 @@ use crate::convert::options::ValueConversion;
 use crate::decode::debezium::DELETED;
 use crate::dialect::capability::Class;
 use crate::dialect::mode::Mode;
-use crate::table::column::{AcceptedValueKind, Column, Table};
+use crate::table::column::{AcceptedValueKind, Column};
 use crate::value::{EpochUnit, ValueInterpretation};
 use oncesink_engine::internal::path::Path;
 
@@ -83,7 +83,7 @@ impl ColumnSource {
     }
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     pub(crate) fn find_sources(&mut self, section: &TableMappingSection) -> Result<(), String> {
         let table = Arc::clone(&self.table);
         let written = self.read_column_options(section)?;

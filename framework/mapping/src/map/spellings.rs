@@ -9,9 +9,8 @@ use crate::decode::change_tools::is_from_binlog;
 use crate::decode::debezium::{SourceDatabase, source_database};
 use crate::decode::document::Document;
 use crate::dialect::mode::Mode;
-use crate::table::column::Table;
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns whether a record can find its row through this column. `insert-ignore` without a key does so
     /// through any unique index.
     pub(super) fn finds_rows_by(&self, column: usize) -> bool {

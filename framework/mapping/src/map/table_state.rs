@@ -34,7 +34,7 @@ pub(crate) enum TableObstacle {
     Forbidden(&'static str),
 }
 
-impl<T> Mapping<T> {
+impl Mapping {
     #[inline]
     pub(crate) fn is_open(&self) -> bool {
         matches!(self.state, TableState::Open)

@@ -88,7 +88,7 @@ pub fn statement_may_use_zone(sql: &str) -> bool {
 }
 
 /// Returns whether a trigger may depend on the zone in another way than by stamping a row with the time.
-fn trigger_may_use_zone(table: &impl Table, name: &str, sql: &str) -> bool {
+fn trigger_may_use_zone(table: &dyn Table, name: &str, sql: &str) -> bool {
     match table.behaviour().triggers.iter().any(|one| one.name == name && one.is_timestamp) {
         true => mentions(sql, &["date_trunc", "current_date", "curdate", "text"]),
         false => statement_may_use_zone(sql),
@@ -107,7 +107,7 @@ fn is_zoneless(class: Class) -> bool {
 /// Returns whether the database's zone can cause a stop or a warning for a table. If not, a connector need
 /// not find it out.
 pub fn table_may_use_zone(
-    table: &impl Table,
+    table: &dyn Table,
     section: &TableMappingSection,
     computations: &[Computation],
 ) -> bool {
@@ -126,7 +126,7 @@ pub fn table_may_use_zone(
 
 /// Returns whether that zone can cause a stop, so that the table must not be written while it is unknown.
 pub fn zone_may_stop_table(
-    table: &impl Table,
+    table: &dyn Table,
     section: &TableMappingSection,
     computations: &[Computation],
 ) -> bool {
@@ -147,12 +147,12 @@ pub fn zone_may_stop_table(
 }
 
 /// Returns whether a timestamp trigger may set a column that has no time zone.
-fn may_be_stamped(table: &impl Table, section: &TableMappingSection) -> bool {
+fn may_be_stamped(table: &dyn Table, section: &TableMappingSection) -> bool {
     table.behaviour().fired_triggers(section).any(|trigger| trigger.is_timestamp)
         && (0..table.columns().len()).any(|column| has_no_zone(table, column))
 }
 
-fn has_no_zone(table: &impl Table, column: usize) -> bool {
+fn has_no_zone(table: &dyn Table, column: usize) -> bool {
     table.detail(column).element.or(table.class(column)).is_some_and(is_zoneless)
 }
 
@@ -167,7 +167,7 @@ pub(crate) fn is_shifted_instant(raw: &str, form: &ColumnReadOptions) -> bool {
     is_shifted || (is_instant && form.zone.as_ref().is_some_and(Zone::has_daylight_saving))
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Sets `zone_checks`. A comparison writes nothing, so it needs none.
     pub(crate) fn choose_zone_checks(&mut self) {
         if self.section.is_read_only {

@@ -10,7 +10,6 @@ use super::mapping::Mapping;
 use crate::config::TableMappingSection;
 use crate::dialect::mode::Mode;
 use crate::table::behaviour::TableBehaviour;
-use crate::table::column::Table;
 use crate::table::insert_triggers::InsertTriggers;
 use crate::table::trigger::Trigger;
 
@@ -41,7 +40,7 @@ impl TableBehaviour {
     }
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns whether a row trigger with unknown code must see each record. That includes a trigger which
     /// the account could not see.
     pub(crate) fn needs_each_record(&self) -> bool {

@@ -6,7 +6,6 @@
 use super::mapping::Mapping;
 use super::source::ColumnSource;
 use crate::decode::json;
-use crate::table::column::Table;
 
 /// What Debezium puts into `before` for a NOT NULL column whose old value is not in the source's log.
 pub(crate) const PLACEHOLDERS: [&str; 8] = [
@@ -20,7 +19,7 @@ pub(crate) const PLACEHOLDERS: [&str; 8] = [
     "\"00000000-0000-0000-0000-000000000000\"",
 ];
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns whether a delete event has the value for this source in its field `before`.
     pub(crate) fn is_in_before(&self, source: &ColumnSource) -> bool {
         self.section.is_debezium && matches!(source, ColumnSource::Field(_) | ColumnSource::Below(..))

@@ -8,10 +8,9 @@ use super::source::ColumnSource;
 use crate::convert::jdbc::JdbcWriter;
 use crate::convert::options::ValueConversion;
 use crate::dialect::capability::Class;
-use crate::table::column::Table;
 use crate::value::Zone;
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// The sources of the columns must be known.
     pub(super) fn apply_value_options(&mut self) -> Result<(), String> {
         let jdbc =

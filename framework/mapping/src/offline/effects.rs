@@ -3,7 +3,7 @@
 
 use oncesink_engine::{BadRecord, Record, SinkError};
 
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::batch::merged_keys::MergedKeys;
 use crate::convert::ColumnConverter;
 use crate::decode::arena::RecordArena;
@@ -13,7 +13,7 @@ use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::route::step::{RowAction, StepKind};
 use crate::row::records::RecordReader;
-use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::column::AcceptedValueKind;
 use crate::value::digit::boolean_or_digit;
 use crate::value::{self, ColumnReadOptions, Value, ValueInterpretation, iso};
 
@@ -30,7 +30,7 @@ pub struct RowEffect {
     pub adds: Vec<(String, String)>,
 }
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Returns the changes of each record of a topic, as if the records were one batch.
     pub(super) fn effects(
         &self,
@@ -90,14 +90,14 @@ impl<T: Table> TopicMappings<T> {
 
 /// Returns the table's name as it is configured, because only the database knows the schema of an unqualified
 /// name.
-fn name<T: Table>(mapping: &Mapping<T>, record: &Record<'_>) -> String {
+fn name(mapping: &Mapping, record: &Record<'_>) -> String {
     if mapping.is_statement() {
         return crate::statement::NAME.to_owned();
     }
     mapping.section.table(record.topic()).map_or_else(|_| mapping.table.display(), |name| name.display())
 }
 
-fn action_name<T: Table>(mapping: &Mapping<T>, action: RowAction) -> &'static str {
+fn action_name(mapping: &Mapping, action: RowAction) -> &'static str {
     match action {
         _ if mapping.is_statement() => "run",
         RowAction::Write => mapping.mode.name(),
@@ -109,7 +109,7 @@ fn action_name<T: Table>(mapping: &Mapping<T>, action: RowAction) -> &'static st
 }
 
 /// Returns the aspects of a mapping that cannot be checked without the database.
-pub(super) fn unknown<T: Table>(mapping: &Mapping<T>) -> Vec<String> {
+pub(super) fn unknown(mapping: &Mapping) -> Vec<String> {
     let asked = [
         (mapping.is_statement(), "what the statement in sql does, and the types of its parameters"),
         (mapping.merge.has_expressions(), "what the expressions in columns compute from their parameters"),

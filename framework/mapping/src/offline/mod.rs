@@ -18,7 +18,7 @@ pub use self::decoded::DecodedRecord;
 pub use self::effects::RowEffect;
 pub use self::propose::{ProposalRequest, TableProposal, toml_string};
 pub use self::validate::MappingValidation;
-use crate::batch::encode::{EncodedBatch, TopicMappings};
+use crate::batch::encode::{EncodedBatch, SinkMappings};
 use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig, WriteMode};
 pub use crate::ddl::generated_key::{generated_key, with_primary_key};
@@ -26,7 +26,7 @@ pub use crate::ddl::limits::FEWER_COLUMNS;
 pub use crate::ddl::needed::{DdlPlan, ExistingPrimaryKey};
 pub use crate::ddl::survey::FieldSurvey;
 pub use crate::declared::parse::tables;
-pub use crate::declared::{DeclaredColumn, DeclaredTable, DeclaredType, TableFactory};
+pub use crate::declared::{DeclarableTable, DeclaredColumn, DeclaredTable, DeclaredType, TableFactory};
 use crate::dialect::SqlDialect;
 use crate::map::expression::ParsedExpression;
 use crate::map::table_state::TableObstacle;
@@ -91,7 +91,7 @@ pub struct DryRun {
     pub warnings: Vec<String>,
 }
 
-impl<T: Table> OfflineConnector for TableFactory<T> {
+impl OfflineConnector for TableFactory {
     fn dialect(&self) -> &'static SqlDialect {
         self.dialect
     }
@@ -157,11 +157,11 @@ impl<T: Table> OfflineConnector for TableFactory<T> {
 }
 
 /// Returns the table of a mapping, or `None` if it does not exist yet.
-type TableLookup<'l, T> = &'l dyn Fn(&TableName, &TableMappingSection) -> Result<Option<Arc<T>>, String>;
+type TableLookup<'l> = &'l dyn Fn(&TableName, &TableMappingSection) -> Result<Option<Arc<dyn Table>>, String>;
 
-impl<T: Table> TableFactory<T> {
+impl TableFactory {
     /// Builds a table with one column of the given type, to test which values the type accepts.
-    pub(crate) fn table_with_column(&self, of: &str) -> T {
+    pub(crate) fn table_with_column(&self, of: &str) -> Box<dyn Table> {
         (self.table)(&DeclaredTable {
             columns: vec![DeclaredColumn::new("", of, self.dialect)],
             ..DeclaredTable::default()
@@ -175,14 +175,14 @@ impl<T: Table> TableFactory<T> {
         tables: &[DeclaredTable],
         topic: &str,
         records: &[Record<'_>],
-    ) -> Result<TopicMappings<T>, String> {
+    ) -> Result<SinkMappings, String> {
         self.compile_with(keys, topic, records, &|name, section| {
             if (section.creates || section.table_pattern().is_some())
                 && !tables.iter().any(|table| table.is(name))
             {
                 return Ok(None);
             }
-            Ok(Some(Arc::new((self.table)(table_of(name, tables)?))))
+            Ok(Some(Arc::from((self.table)(table_of(name, tables)?))))
         })
     }
 
@@ -193,14 +193,14 @@ impl<T: Table> TableFactory<T> {
         keys: &ConfiguredTableMappings,
         topic: &str,
         records: &[Record<'_>],
-        tables: TableLookup<'_, T>,
-    ) -> Result<TopicMappings<T>, String> {
+        tables: TableLookup<'_>,
+    ) -> Result<SinkMappings, String> {
         let mut routes = Vec::new();
         for (name, section) in keys.sections(topic) {
             routes.push(self.route(section, tables, topic).map_err(|error| format!("{name}: {error}"))?);
         }
 
-        let mut mappings = TopicMappings::default();
+        let mut mappings = SinkMappings::default();
         mappings.add_sections(topic, routes);
         mappings.with_tables_of(topic, records, |section| self.route(section, tables, topic))
     }
@@ -208,9 +208,9 @@ impl<T: Table> TableFactory<T> {
     fn route(
         &self,
         section: TableMappingSection,
-        tables: TableLookup<'_, T>,
+        tables: TableLookup<'_>,
         topic: &str,
-    ) -> Result<TableRoute<T>, String> {
+    ) -> Result<TableRoute, String> {
         if section.write_mode == WriteMode::Skip {
             return Ok(TableRoute::Skip(section.when));
         }
@@ -219,7 +219,7 @@ impl<T: Table> TableFactory<T> {
             Some(sql) => {
                 let statement = Statement::of(&sql.value, &section, self.dialect)
                     .map_err(|error| sql.mistake(&format!("sql: {error}")))?;
-                Arc::new((self.table)(&DeclaredTable::from_statement(&statement, &section, self.dialect)))
+                Arc::from((self.table)(&DeclaredTable::from_statement(&statement, &section, self.dialect)))
             }
             None => {
                 let name = section.table(topic)?;

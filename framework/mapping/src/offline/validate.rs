@@ -17,7 +17,6 @@ use crate::dialect::capability;
 use crate::dialect::types::{ColumnType, KEY_LENGTH};
 use crate::map::mapping::{Mapping, required_capabilities};
 use crate::route::topic::TableRoute;
-use crate::table::column::Table;
 
 /// The types that are tried for a column, in order. The first also suits a key, a version and a total.
 const TYPES: [ColumnType; 7] = [
@@ -42,10 +41,7 @@ pub struct MappingValidation {
     pub warnings: Vec<String>,
 }
 
-pub(super) fn validate<T: Table>(
-    factory: &TableFactory<T>,
-    keys: &ConfiguredTableMappings,
-) -> MappingValidation {
+pub(super) fn validate(factory: &TableFactory, keys: &ConfiguredTableMappings) -> MappingValidation {
     let mut found = MappingValidation::default();
     for (topic, name, section) in keys.all_sections() {
         let (list, messages) = match factory.compile_without_table(section, topic) {
@@ -66,12 +62,12 @@ pub(super) fn validate<T: Table>(
     found
 }
 
-impl<T: Table> TableFactory<T> {
+impl TableFactory {
     fn compile_without_table(
         &self,
         mut section: TableMappingSection,
         topic: &str,
-    ) -> Result<TableRoute<T>, String> {
+    ) -> Result<TableRoute, String> {
         // A pattern is compiled like the name of one table.
         section.check_table_pattern()?;
         if let Some(pattern) = section.table_pattern() {
@@ -92,7 +88,7 @@ impl<T: Table> TableFactory<T> {
 
         let compile = |key: &[String]| {
             let table = |name: &TableName, section: &TableMappingSection| {
-                Ok(Some(Arc::new((self.table)(&self.stand_in(name, section, key)))))
+                Ok(Some(Arc::from((self.table)(&self.stand_in(name, section, key)))))
             };
             self.route(section.clone(), &table, topic)
         };
@@ -143,7 +139,7 @@ impl<T: Table> TableFactory<T> {
         let alone = TableMappingSection { columns: [(String::new(), entry)].into(), ..Default::default() };
 
         let suits = |of: &ColumnType| {
-            Mapping::of(alone.clone(), Arc::new(self.table_with_column(&of.name(self.dialect)))).is_ok()
+            Mapping::compile(alone.clone(), Arc::from(self.table_with_column(&of.name(self.dialect)))).is_ok()
         };
         TYPES.into_iter().find(suits).unwrap_or(TYPES[0])
     }

@@ -21,7 +21,7 @@ use super::ambiguous::{self, MisreadDetector};
 use super::conditions::MISSING_CONDITION_PATH;
 use super::notations::NotationDetector;
 use super::path_root::{PathRoot, add_name, describe_alternatives};
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::config::FieldPath;
 use crate::decode::arena::RecordArena;
 use crate::decode::change_tools::change_tool;
@@ -35,7 +35,6 @@ use crate::replica::source::lost_cascades;
 use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep, StepKind};
 use crate::route::topic::TopicRoutes;
-use crate::table::column::Table;
 
 /// The maximum number of elements that are examined in an array of rows or of values.
 const ELEMENTS_MAX: usize = 10;
@@ -92,7 +91,7 @@ struct MappingSample<'r> {
     lost_cascades: Option<Diagnostic>,
 }
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Builds the field report for these records of a topic. Returns `None` if the topic has no mapping.
     pub fn account(&self, topic: &str, records: &[Record<'_>]) -> Option<Account> {
         let topic = self.topic(topic).ok()?;
@@ -145,7 +144,7 @@ impl<T: Table> TopicMappings<T> {
 }
 
 /// Fills in the parts of the report that do not depend on the records.
-fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account) {
+fn describe_configuration(topic: &TopicRoutes, report: &mut Account) {
     report.unknown_fields_column = topic.mappings().find_map(|mapping| match mapping.unknown {
         UnknownFieldPolicy::Column(column) => Some(mapping.table.columns()[column].name.clone()),
         _ => None,
@@ -168,7 +167,7 @@ fn describe_configuration<T: Table>(topic: &TopicRoutes<T>, report: &mut Account
 /// - Neither the source nor the target applies a cascading foreign key.
 /// - An entry of `exclude` is misspelled.
 /// - A time is shifted.
-fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
+fn needs_sample(mapping: &Mapping) -> bool {
     ambiguous::columns(mapping).next().is_some()
         || mapping.has_source_version()
         || mapping.undecided_cascades().next().is_some()
@@ -178,11 +177,7 @@ fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
 
 impl<'r> TopicSample<'r> {
     /// Routes the records to their mappings, and collects what each mapping receives.
-    fn collect<T: Table>(
-        topic: &'r TopicRoutes<T>,
-        records: &'r [Record<'_>],
-        arena: &'r RecordArena,
-    ) -> Self {
+    fn collect(topic: &'r TopicRoutes, records: &'r [Record<'_>], arena: &'r RecordArena) -> Self {
         let mut sample = Self {
             sections: topic.sections.iter().map(|_| MappingSample::default()).collect(),
             is_field_used: BTreeMap::new(),
@@ -220,7 +215,7 @@ impl<'r> TopicSample<'r> {
 
     /// Notes for each top-level field of a step's row whether it is used. Fails if the row should be a JSON
     /// object, but is not a valid one.
-    fn note_used_fields<T: Table>(&mut self, step: &RowStep<'_, 'r, T>) -> Result<(), serde_json::Error> {
+    fn note_used_fields(&mut self, step: &RowStep<'_, 'r>) -> Result<(), serde_json::Error> {
         let Some(row) = step.row() else { return Ok(()) };
         if !should_be_object(step, row.raw) {
             return Ok(());
@@ -245,7 +240,7 @@ impl<'r> TopicSample<'r> {
     }
 
     /// Notes what a step drops without an error.
-    fn note_dropped_data<T: Table>(&mut self, step: &RowStep<'_, '_, T>) {
+    fn note_dropped_data(&mut self, step: &RowStep<'_, '_>) {
         dropped_in_key(step).iter().for_each(|path| add_name(&mut self.left_out, path));
 
         let warning = super::dropped::warning(step);
@@ -256,7 +251,7 @@ impl<'r> TopicSample<'r> {
 
 /// Returns whether a mapping has a field path, a condition or an optional column, or reads records of several
 /// kinds. Each may apply to so few records that a small sample has none of them.
-fn may_depend_on_rare_records<T: Table>(mapping: &Mapping<T>) -> bool {
+fn may_depend_on_rare_records(mapping: &Mapping) -> bool {
     let section = &mapping.section;
     let has_paths = !mapping.column_paths.is_empty() || section.rows.is_some() || section.flatten.is_some();
     let has_conditions = section.filters().any(|filter| !filter.is_empty());
@@ -272,14 +267,14 @@ fn has_change_event(records: &[Record<'_>]) -> bool {
 }
 
 /// Returns whether a step comes too late in its record to be examined.
-fn is_beyond_element_limit<T>(step: &RowStep<'_, '_, T>) -> bool {
+fn is_beyond_element_limit(step: &RowStep<'_, '_>) -> bool {
     let row_index = step.element.unwrap_or(0);
     let value_index = step.input.nth.unwrap_or(0);
     row_index >= ELEMENTS_MAX || value_index >= ELEMENTS_MAX
 }
 
 /// Returns whether a step's row begins like an object, or is invalid unless it is one.
-fn should_be_object<T: Table>(step: &RowStep<'_, '_, T>, row_json: &str) -> bool {
+fn should_be_object(step: &RowStep<'_, '_>, row_json: &str) -> bool {
     if row_json.starts_with('{') {
         return true;
     }
@@ -294,7 +289,7 @@ fn should_be_object<T: Table>(step: &RowStep<'_, '_, T>, row_json: &str) -> bool
 
 /// Returns the paths of the unread fields in the partly read objects of the key. If a column reads only
 /// `key.a.x` of the key `{"a": {"x": 1, "y": 2}, "b": 3}`, that is `key.a.y`, but not `key.b`.
-fn dropped_in_key<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
+fn dropped_in_key(step: &RowStep<'_, '_>) -> Vec<String> {
     // An explicit `unknown_fields` decides about these fields.
     if step.mapping.checks_nested_fields || !step.mapping.is_open() {
         return Vec::new();
@@ -311,7 +306,7 @@ fn dropped_in_key<T: Table>(step: &RowStep<'_, '_, T>) -> Vec<String> {
 
 impl<'r> MappingSample<'r> {
     /// Adds a step to the sample, and shows it to each detector.
-    fn add<T: Table>(&mut self, step: &RowStep<'_, 'r, T>, arena: &'r RecordArena) {
+    fn add(&mut self, step: &RowStep<'_, 'r>, arena: &'r RecordArena) {
         self.hides_snapshots |= step.hides_snapshots();
         if self.lost_cascades.is_none() {
             self.lost_cascades = lost_cascades(step);
@@ -324,7 +319,7 @@ impl<'r> MappingSample<'r> {
     }
 
     /// Remembers the row of a step. The first row of a value also adds the value, the key and the headers.
-    fn add_roots<T: Table>(&mut self, step: &RowStep<'_, 'r, T>) {
+    fn add_roots(&mut self, step: &RowStep<'_, 'r>) {
         /// Stands for a key that is plain text. It only matters that such a key exists and has no fields.
         const ANY_JSON_STRING: &str = r#""""#;
 
@@ -355,7 +350,7 @@ impl<'r> MappingSample<'r> {
     }
 
     /// Returns the warnings about values that the mapping may misread or lose.
-    fn warnings<T: Table>(&self, topic: &TopicRoutes<T>, mapping: &Mapping<T>) -> Vec<Diagnostic> {
+    fn warnings(&self, topic: &TopicRoutes, mapping: &Mapping) -> Vec<Diagnostic> {
         let mut warnings = Vec::new();
         warnings.extend(self.misread_values.warnings(mapping));
         warnings.extend(self.notations.warnings(mapping));
@@ -389,7 +384,7 @@ impl<'r> MappingSample<'r> {
     }
 
     /// Returns how many records have the field path of the option `rows`, and that of each column.
-    fn path_matches<T: Table>(&self, mapping: &Mapping<T>) -> Vec<FieldPathMatch> {
+    fn path_matches(&self, mapping: &Mapping) -> Vec<FieldPathMatch> {
         /// The column name by which a `FieldPathMatch` refers to the option `rows`.
         const NO_COLUMN: &str = "";
 
@@ -412,12 +407,7 @@ impl<'r> MappingSample<'r> {
     }
 
     /// Counts the sampled records or rows that have a field path.
-    fn count_matches<T: Table>(
-        &self,
-        mapping: &Mapping<T>,
-        column: &str,
-        path: &FieldPath,
-    ) -> FieldPathMatch {
+    fn count_matches(&self, mapping: &Mapping, column: &str, path: &FieldPath) -> FieldPathMatch {
         // `names` is the part of the path below its root.
         let (roots, names) = match (mapping.in_row(path), path) {
             (Some(names_in_row), _) => (&self.rows, names_in_row),
@@ -440,8 +430,8 @@ impl<'r> MappingSample<'r> {
 }
 
 /// Names the mappings whose `when` no record has met. A mistake there can drop records without any error.
-fn unmatched_mappings<T: Table>(
-    topic: &TopicRoutes<T>,
+fn unmatched_mappings(
+    topic: &TopicRoutes,
     samples: &[MappingSample<'_>],
     are_change_events: bool,
 ) -> Vec<String> {

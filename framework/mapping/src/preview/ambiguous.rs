@@ -24,7 +24,6 @@ use crate::map::mapping::Mapping;
 use crate::map::row_fields::RowFields;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
-use crate::table::column::Table;
 use crate::value::{self, DAY, EpochUnit, ValueInterpretation, Zone};
 
 /// Another way to read a value.
@@ -46,7 +45,7 @@ pub(crate) struct MisreadDetector {
 }
 
 /// Returns the columns of a table mapping whose sampled values can cause a warning.
-pub(crate) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (usize, &ColumnConverter)> {
+pub(crate) fn columns(mapping: &Mapping) -> impl Iterator<Item = (usize, &ColumnConverter)> {
     mapping.converters.iter().enumerate().filter(|(_, converter)| {
         converter.jdbc.is_some() || converter.has_second_reading(mapping.section.is_debezium)
     })
@@ -54,7 +53,7 @@ pub(crate) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (u
 
 /// Warns if the mapping reads times without an offset in a zone that `import` has assumed, while other clients
 /// of the server use another one. A sink that continues their table would shift the new rows against the old.
-pub(crate) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<Diagnostic> {
+pub(crate) fn zone_warning(mapping: &Mapping) -> Option<Diagnostic> {
     let server = mapping.table.server_zone()?;
     let is_mistaken = |zone: &Zone| match zone.fixed_offset() {
         Some(0) => server != "UTC",
@@ -82,7 +81,7 @@ pub(crate) fn zone_warning<T: Table>(mapping: &Mapping<T>) -> Option<Diagnostic>
 
 impl MisreadDetector {
     /// Adds the values of one row.
-    pub(crate) fn note<'b, T: Table>(&mut self, step: &RowStep<'_, 'b, T>, arena: &'b RecordArena) {
+    pub(crate) fn note<'b>(&mut self, step: &RowStep<'_, 'b>, arena: &'b RecordArena) {
         if step.action != RowAction::Write || columns(step.mapping).next().is_none() {
             return;
         }
@@ -119,7 +118,7 @@ impl MisreadDetector {
     }
 
     /// Returns a warning for each column that is probably misread.
-    pub(crate) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<Diagnostic> {
+    pub(crate) fn warnings(&self, mapping: &Mapping) -> Vec<Diagnostic> {
         let difference = |(column, text): &(usize, &str)| {
             let finding = format!("new rows can differ from those of Kafka Connect: {text}");
             mapping.column_warning("differs_from_connect", *column, &finding)
@@ -132,8 +131,8 @@ impl MisreadDetector {
 }
 
 /// Returns a warning if enough of a column's values suggest another reading.
-fn misread_warning<T: Table>(
-    mapping: &Mapping<T>,
+fn misread_warning(
+    mapping: &Mapping,
     column: usize,
     values: &[Option<AlternativeReading>],
 ) -> Option<Diagnostic> {
@@ -197,15 +196,12 @@ fn misread_warning<T: Table>(
 }
 
 /// Creates the warning that a column's values are probably misread. A running sink logs one for each column.
-pub(super) fn misread_column<T: Table>(mapping: &Mapping<T>, column: usize, finding: &str) -> Diagnostic {
+pub(super) fn misread_column(mapping: &Mapping, column: usize, finding: &str) -> Diagnostic {
     mapping.column_warning("misread_column", column, finding).about(mapping.describe_column(column))
 }
 
 /// Returns the field in each slot of the mapping, or `None` if the row cannot be read.
-pub(super) fn slots<'b, T: Table>(
-    step: &RowStep<'_, 'b, T>,
-    arena: &'b RecordArena,
-) -> Option<Vec<Option<JsonNode<'b>>>> {
+pub(super) fn slots<'b>(step: &RowStep<'_, 'b>, arena: &'b RecordArena) -> Option<Vec<Option<JsonNode<'b>>>> {
     let (row, mut fields) = (step.row()?, RowFields::new(step.mapping));
     fields.fill(&ObjectReader::new().read(row).ok()?, step.mapping, arena).ok()?;
     if let Some(flatten) = &step.mapping.flatten {
@@ -219,8 +215,8 @@ pub(super) fn slots<'b, T: Table>(
 }
 
 /// Returns the value of a column. The metadata of a change event is left out.
-pub(super) fn find<'b, T: Table>(
-    step: &RowStep<'_, 'b, T>,
+pub(super) fn find<'b>(
+    step: &RowStep<'_, 'b>,
     slots: &[Option<JsonNode<'b>>],
     column: usize,
     source: &ColumnSource,

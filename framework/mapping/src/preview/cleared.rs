@@ -14,15 +14,14 @@ use crate::route::topic::TopicRoutes;
 use crate::row::RowBuilder;
 use crate::row::nulls::NullCause;
 use crate::row::records::RecordReader;
-use crate::table::column::Table;
 
 /// Returns whether the mappings of a topic can erase a stored value in this way.
-pub(super) fn needs_sample<T: Table>(topic: &TopicRoutes<T>) -> bool {
+pub(super) fn needs_sample(topic: &TopicRoutes) -> bool {
     topic.mappings().flat_map(|mapping| &mapping.null_groups).nth(1).is_some()
         || topic.mappings().any(|mapping| mapping.mode.folds() && !mapping.covered_by_optional.is_empty())
 }
 
-pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {
+pub(super) fn warnings(topic: &TopicRoutes, records: &[Record<'_>]) -> Vec<Diagnostic> {
     if !needs_sample(topic) {
         return Vec::new();
     }
@@ -58,7 +57,7 @@ pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>])
 }
 
 /// Returns the warning for covered columns that no row fills. Another program may write them.
-fn always_omitted<T: Table>(mapping: &Mapping<T>, columns: &[usize]) -> Option<Diagnostic> {
+fn always_omitted(mapping: &Mapping, columns: &[usize]) -> Option<Diagnostic> {
     columns.first()?;
 
     let table = mapping.table.display();
@@ -83,7 +82,7 @@ struct ObjectSample {
 }
 
 impl ObjectSample {
-    fn add<'b, T: Table>(&mut self, record: usize, step: &RowStep<'_, 'b, T>, row: &RowBuilder<'b>) {
+    fn add<'b>(&mut self, record: usize, step: &RowStep<'_, 'b>, row: &RowBuilder<'b>) {
         let mapping = step.mapping;
         for column in mapping.null_groups.iter().cloned().flatten() {
             let is_cleared = row.implied_nulls.contains(&(column, NullCause::NullObject));
@@ -118,7 +117,7 @@ impl ObjectSample {
 }
 
 /// Returns the path of the object at this depth on a source's path.
-fn object_name<T>(mapping: &Mapping<T>, source: &ColumnSource, depth: usize) -> String {
+fn object_name(mapping: &Mapping, source: &ColumnSource, depth: usize) -> String {
     match source {
         ColumnSource::Below(slot, path) => [&mapping.slots[*slot..=*slot], &path[..depth]].concat().join("."),
         ColumnSource::Value(path) => format!("value.{}", path[..=depth].join(".")),

@@ -8,7 +8,6 @@ use crate::config::{FieldPath, FilterInput, RecordFilter};
 use crate::decode::arena::RecordArena;
 use crate::route::router::RecordRouter;
 use crate::route::topic::{TableRoute, TopicRoutes};
-use crate::table::column::Table;
 
 /// The number of records from which a test counts as always met.
 const RECORDS_MIN: usize = 20;
@@ -17,11 +16,11 @@ const RECORDS_MIN: usize = 20;
 pub(super) const MISSING_CONDITION_PATH: &str = "missing_condition_path";
 
 /// Returns whether a topic has a condition that can cause such a warning.
-pub(super) fn needs_sample<T: Table>(topic: &TopicRoutes<T>) -> bool {
+pub(super) fn needs_sample(topic: &TopicRoutes) -> bool {
     !existence_tests(topic).is_empty()
 }
 
-pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {
+pub(super) fn warnings(topic: &TopicRoutes, records: &[Record<'_>]) -> Vec<Diagnostic> {
     if !needs_sample(topic) {
         return Vec::new();
     }
@@ -53,7 +52,7 @@ struct ExistenceTest<'t> {
     filter: RecordFilter,
 }
 
-fn existence_tests<T: Table>(topic: &TopicRoutes<T>) -> Vec<ExistenceTest<'_>> {
+fn existence_tests(topic: &TopicRoutes) -> Vec<ExistenceTest<'_>> {
     let filters = topic.among(&topic.configured).filter_map(|(_, section)| match section {
         TableRoute::Write(mapping) => Some(("delete_when", mapping.section.delete_when.as_ref()?)),
         TableRoute::Skip(when) => Some(("mode = \"skip\"", when)),

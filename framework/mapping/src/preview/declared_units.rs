@@ -12,11 +12,10 @@ use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
-use crate::table::column::Table;
 use crate::value::ValueInterpretation;
 
 /// Returns the columns whose option `as` names a unit.
-pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = usize> {
+pub(super) fn columns(mapping: &Mapping) -> impl Iterator<Item = usize> {
     (0..mapping.converters.len()).filter(|column| mapping.converters[*column].form.unit().is_some())
 }
 
@@ -27,7 +26,7 @@ pub(super) struct UnitVotes(BTreeMap<(usize, usize, &'static str), i64>);
 
 impl UnitVotes {
     /// Adds the values of one row.
-    pub(super) fn add<'b, T: Table>(&mut self, step: &RowStep<'_, 'b, T>, arena: &'b RecordArena) {
+    pub(super) fn add<'b>(&mut self, step: &RowStep<'_, 'b>, arena: &'b RecordArena) {
         let mapping = step.mapping;
         if step.action != RowAction::Write || columns(mapping).next().is_none() {
             return;

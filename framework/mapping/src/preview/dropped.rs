@@ -9,10 +9,9 @@ use crate::config::quoting::toml_string;
 use crate::decode::change_tools::{change_tool, is_change_event};
 use crate::map::mapping::UnknownFieldPolicy;
 use crate::route::step::{RowAction, RowStep};
-use crate::table::column::Table;
 
 /// Returns the warning if the step belongs to such a value. One record is enough to prove it.
-pub(super) fn warning<T: Table>(step: &RowStep<'_, '_, T>) -> Option<Diagnostic> {
+pub(super) fn warning(step: &RowStep<'_, '_>) -> Option<Diagnostic> {
     let (input, mapping) = (step.input, step.mapping);
     let is_ignored = mapping.unknown == UnknownFieldPolicy::Ignore && !mapping.is_selection();
     let value = input.value.filter(|_| step.action == RowAction::Nothing && !is_ignored)?;

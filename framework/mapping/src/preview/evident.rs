@@ -14,15 +14,14 @@ use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
 use crate::route::topic::TopicRoutes;
 use crate::row::records::RecordReader;
-use crate::table::column::Table;
 
 /// Returns whether the first records of a mapping should be sampled when its sink starts.
-pub(super) fn needs_sample<T: Table>(mapping: &Mapping<T>) -> bool {
+pub(super) fn needs_sample(mapping: &Mapping) -> bool {
     declared_units::columns(mapping).next().is_some() || zones::columns(mapping).next().is_some()
 }
 
 /// Returns a warning for each finding about a column.
-pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {
+pub(super) fn warnings(topic: &TopicRoutes, records: &[Record<'_>]) -> Vec<Diagnostic> {
     // A preview maps one record at a time, and so cannot show these bad records.
     let merged = MergedKeys::among(topic, records).into_iter().next();
     let merged = merged.map(|bad| {

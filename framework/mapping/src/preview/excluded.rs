@@ -11,7 +11,6 @@ use crate::config::FieldPath;
 use crate::config::exclusions::{Exclusions, Root};
 use crate::decode::json_merge::object;
 use crate::map::mapping::Mapping;
-use crate::table::column::Table;
 
 /// The code of the findings about an entry that matches no sampled field.
 pub(super) const UNMATCHED_EXCLUSION: &str = "unmatched_exclusion";
@@ -20,10 +19,7 @@ pub(super) const UNMATCHED_EXCLUSION: &str = "unmatched_exclusion";
 const DEPTH_MAX: usize = 8;
 
 /// Returns a warning for each entry that matches no field of these rows, but resembles one.
-pub(super) fn warnings<'r, T: Table>(
-    mapping: &Mapping<T>,
-    rows: impl Iterator<Item = &'r str>,
-) -> Vec<Diagnostic> {
+pub(super) fn warnings<'r>(mapping: &Mapping, rows: impl Iterator<Item = &'r str>) -> Vec<Diagnostic> {
     let section = &mapping.section;
     if section.excluded.is_empty() {
         return Vec::new();

@@ -10,10 +10,9 @@ use crate::dialect::mode::Mode;
 use crate::route::step::RowAction;
 use crate::route::topic::TopicRoutes;
 use crate::row::records::RecordReader;
-use crate::table::column::Table;
 
 /// Returns a warning for each table mapping in which all sampled upserts omit a required column.
-pub(super) fn warnings<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {
+pub(super) fn warnings(topic: &TopicRoutes, records: &[Record<'_>]) -> Vec<Diagnostic> {
     let upserts = topic.mappings().filter(|mapping| mapping.mode == Mode::Upsert).count();
     let arena = RecordArena::default();
     let mut reader = RecordReader::new(topic, &arena);

@@ -6,23 +6,22 @@
 use oncesink_engine::Record;
 
 use super::rows::row_with_key;
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::DocumentDecoder;
 use crate::decode::key::RecordKey;
 use crate::map::source::ColumnSource;
 use crate::route::router::RecordRouter;
 use crate::route::step::RowStep;
-use crate::table::column::Table;
 use crate::value::Value;
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// See [`Sink::has_row_key_only_in_value`](oncesink_engine::Sink::has_row_key_only_in_value).
     /// `key_columns` returns the columns that identify the row of a step.
     pub(crate) fn has_row_key_only_in_value(
         &self,
         record: &Record<'_>,
-        key_columns: impl Fn(&RowStep<'_, '_, T>) -> Vec<usize>,
+        key_columns: impl Fn(&RowStep<'_, '_>) -> Vec<usize>,
     ) -> bool {
         let Ok(topic) = self.topic(record.topic()) else { return false };
         let arena = RecordArena::default();

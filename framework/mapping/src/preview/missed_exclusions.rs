@@ -20,14 +20,13 @@ use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
 use crate::table::behaviour::is_numbered;
-use crate::table::column::Table;
 use crate::value::{self, ValueInterpretation};
 
 /// The number of levels of nesting that are searched.
 const DEPTH_MAX: usize = 32;
 
 /// Returns whether a mapping has a bare entry, and stores fields that its columns do not name exactly.
-pub(super) fn is_possible<T: Table>(mapping: &Mapping<T>) -> bool {
+pub(super) fn is_possible(mapping: &Mapping) -> bool {
     let section = &mapping.section;
     let may_store = |entry: &String| {
         let mut filled = (0..mapping.sources.len()).filter(|column| mapping.sources[*column].is_some());
@@ -46,7 +45,7 @@ pub(super) fn is_possible<T: Table>(mapping: &Mapping<T>) -> bool {
 
 /// Returns the bare entries, except those that keep a field out of a column whose numbers the database
 /// generates. The name of any other column may also be meant for a nested field, such as `profile.password`.
-fn doubtful_entries<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = &String> {
+fn doubtful_entries(mapping: &Mapping) -> impl Iterator<Item = &String> {
     let is_generated = move |entry: &String| {
         let index = mapping.table.columns().iter().position(|column| column.name == *entry);
         index.is_some_and(|index| is_numbered(&*mapping.table, index))
@@ -55,8 +54,8 @@ fn doubtful_entries<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = &Str
 }
 
 /// Returns a decision for each entry that misses its field.
-pub(super) fn decisions<T: Table>(topic: &TopicRoutes<T>, records: &[Record<'_>]) -> Vec<Diagnostic> {
-    let entries_of = |mapping: &Mapping<T>| {
+pub(super) fn decisions(topic: &TopicRoutes, records: &[Record<'_>]) -> Vec<Diagnostic> {
+    let entries_of = |mapping: &Mapping| {
         let excluded = &mapping.section.excluded;
         Vec::from_iter(doubtful_entries(mapping).map(|entry| SampledEntry::new(excluded, entry)))
     };
@@ -112,7 +111,7 @@ impl SampledEntry {
     }
 
     /// Returns whether a path ends with the entry, in any case.
-    fn is_end_of<T>(&self, path: &[Cow<'_, str>], mapping: &Mapping<T>) -> bool {
+    fn is_end_of(&self, path: &[Cow<'_, str>], mapping: &Mapping) -> bool {
         let section = &mapping.section;
         let spell = |name: &str| lower_case(&section.naming.column_name(name));
         let entry = spell(&self.entry);
@@ -122,7 +121,7 @@ impl SampledEntry {
             .any(|start| separators.iter().flatten().any(|by| spell(&path[start..].join(by)) == entry))
     }
 
-    fn decision<T: Table>(&self, mapping: &Mapping<T>) -> Option<Diagnostic> {
+    fn decision(&self, mapping: &Mapping) -> Option<Diagnostic> {
         let Self { entry, missed, .. } = self;
         let first = missed.first().filter(|_| !self.has_matched)?;
 
@@ -140,14 +139,14 @@ impl SampledEntry {
 }
 
 /// Walks through a row or a value. Like `exclude`, it leads into arrays and into JSON in strings.
-struct Search<'s, 'b, T> {
-    step: &'s RowStep<'s, 'b, T>,
+struct Search<'s, 'b> {
+    step: &'s RowStep<'s, 'b>,
     root: Root,
     path: Vec<Cow<'static, str>>,
     entries: &'s mut [SampledEntry],
 }
 
-impl<T: Table> Search<'_, '_, T> {
+impl Search<'_, '_> {
     fn visit(&mut self, raw: &str, depth: usize) {
         match raw.as_bytes().first().filter(|_| depth < DEPTH_MAX) {
             Some(b'{') => {

@@ -18,7 +18,6 @@ use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::replica::binlog::BinlogReader;
 use crate::route::step::RowStep;
-use crate::table::column::Table;
 use crate::value;
 
 /// The number of rows that are examined for one mapping. It is small because a running sink asks repeatedly.
@@ -45,7 +44,7 @@ pub(super) struct NotationDetector {
 
 impl NotationDetector {
     /// Adds the values of one row.
-    pub(super) fn note<'b, T: Table>(&mut self, step: &RowStep<'_, 'b, T>, arena: &'b RecordArena) {
+    pub(super) fn note<'b>(&mut self, step: &RowStep<'_, 'b>, arena: &'b RecordArena) {
         let mapping = step.mapping;
         let section = &mapping.section;
         let has_own_rules = section.is_debezium || section.text.is_some() || section.convert_like.is_some();
@@ -96,7 +95,7 @@ impl NotationDetector {
     }
 
     /// Returns a warning for each affected column.
-    pub(super) fn warnings<T: Table>(&self, mapping: &Mapping<T>) -> Vec<Diagnostic> {
+    pub(super) fn warnings(&self, mapping: &Mapping) -> Vec<Diagnostic> {
         let documents =
             self.with_documents.difference(&self.with_other_values).map(|column| (column, DOCUMENTS));
         let findings = self.findings.iter().map(|(column, text)| (column, text.as_str()));
@@ -108,7 +107,7 @@ impl NotationDetector {
 }
 
 /// Returns whether a SQL expression receives the value, and may translate it.
-fn is_computed<T: Table>(mapping: &Mapping<T>, column: usize) -> bool {
+fn is_computed(mapping: &Mapping, column: usize) -> bool {
     let options = mapping.section.columns.get(&mapping.table.columns()[column].name);
     options.is_some_and(|options| options.value.field.is_some() || options.value.sql.is_some())
 }

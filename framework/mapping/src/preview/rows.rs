@@ -6,7 +6,7 @@ use oncesink_engine::internal::OrderedVersion;
 use oncesink_engine::internal::sink::RecordJudgement;
 use oncesink_engine::{BadRecord, Preview, Record, SinkError, Touches};
 
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::config::TruncateAction;
 use crate::convert::ColumnConverter;
 use crate::decode::arena::RecordArena;
@@ -18,10 +18,9 @@ use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
 use crate::row::RowBuilder;
 use crate::row::records::RecordReader;
-use crate::table::column::Table;
 use crate::value::{self, Value, iso};
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Returns the row or delete that a record would produce, with each value as JSON. Returns the first one
     /// if there are several, and `None` if the record is skipped.
     ///
@@ -109,7 +108,7 @@ impl<T: Table> TopicMappings<T> {
 
         // Without a Kafka key to stand for the row, any later record would hold a plain INSERT back.
         let mut rows = TouchedRows::new(topic, &arena);
-        let is_ordered = |mapping: &Mapping<T>| letter.key().is_some() || !is_plain_insert(mapping);
+        let is_ordered = |mapping: &Mapping| letter.key().is_some() || !is_plain_insert(mapping);
         let mut has_unknown_rows = false;
         let routed = router.route(letter, &mut |step| {
             has_unknown_rows |=
@@ -146,7 +145,7 @@ struct TouchedRows<'b> {
 }
 
 impl<'b> TouchedRows<'b> {
-    fn new<T>(topic: &TopicRoutes<T>, arena: &'b RecordArena) -> Self {
+    fn new(topic: &TopicRoutes, arena: &'b RecordArena) -> Self {
         Self {
             arena,
             builders: topic.sections.iter().map(|_| None).collect(),
@@ -158,7 +157,7 @@ impl<'b> TouchedRows<'b> {
         }
     }
 
-    fn add<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
+    fn add(&mut self, step: &RowStep<'_, 'b>) -> RecordResult {
         let mapping = step.mapping;
         if step.action == RowAction::Nothing || !mapping.is_open() {
             return Ok(());
@@ -219,16 +218,13 @@ impl<'b> TouchedRows<'b> {
 }
 
 /// Returns bytes that are the same for all steps that may change the same row.
-fn row_identity<T: Table>(
-    step: &RowStep<'_, '_, T>,
-    row: &RowBuilder<'_>,
-) -> Result<Vec<u8>, Box<BadRecord>> {
+fn row_identity(step: &RowStep<'_, '_>, row: &RowBuilder<'_>) -> Result<Vec<u8>, Box<BadRecord>> {
     identity_by(&step.mapping.key, step, row)
 }
 
-fn identity_by<T: Table>(
+fn identity_by(
     columns: &[usize],
-    step: &RowStep<'_, '_, T>,
+    step: &RowStep<'_, '_>,
     row: &RowBuilder<'_>,
 ) -> Result<Vec<u8>, Box<BadRecord>> {
     let table = &step.mapping.table;
@@ -242,8 +238,8 @@ fn identity_by<T: Table>(
 
 /// Returns the unchecked row of a step that finds its row by these columns, if it has a value for the
 /// mapping's key.
-pub(super) fn row_with_key<'b, T: Table>(
-    step: &RowStep<'_, 'b, T>,
+pub(super) fn row_with_key<'b>(
+    step: &RowStep<'_, 'b>,
     columns: &[usize],
     arena: &'b RecordArena,
 ) -> Option<RowBuilder<'b>> {
@@ -256,12 +252,12 @@ pub(super) fn row_with_key<'b, T: Table>(
     row.build_key(step).map(|_| row)
 }
 
-fn is_plain_insert<T: Table>(mapping: &Mapping<T>) -> bool {
+fn is_plain_insert(mapping: &Mapping) -> bool {
     let statement = mapping.section.sql.as_ref().zip(mapping.table.dialect());
     statement.is_some_and(|(sql, dialect)| dialect.is_plain_insert(&sql.value))
 }
 
-fn has_key_outside_value<T: Table>(mapping: &Mapping<T>) -> bool {
+fn has_key_outside_value(mapping: &Mapping) -> bool {
     let sources = mapping.key.iter().flat_map(|column| &mapping.sources[*column]);
     sources.flat_map(ColumnSource::each).all(ColumnSource::is_outside_value)
 }

@@ -2,16 +2,15 @@
 
 use oncesink_engine::MappingSummary;
 
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
-use crate::table::column::Table;
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Returns how many of these top-level fields are written, and a description of the write mode. Returns
     /// `None` if the topic has no mapping.
     pub fn outlook(&self, topic: &str, fields: &[&str]) -> Option<MappingSummary> {
         let mappings = self.all_of(topic)?;
-        let takes = |mapping: &Mapping<T>, field| {
+        let takes = |mapping: &Mapping, field| {
             matches!(mapping.unknown, UnknownFieldPolicy::Column(_))
                 || mapping.slot_for(field).is_some()
                 || mapping.flattens(field)
@@ -40,7 +39,7 @@ impl<T: Table> TopicMappings<T> {
     }
 }
 
-fn way<T: Table>(mapping: &Mapping<T>) -> String {
+fn way(mapping: &Mapping) -> String {
     if mapping.is_statement() {
         return "a statement for each row".to_owned();
     }

@@ -8,7 +8,6 @@ use crate::map::mapping::Mapping;
 use crate::map::time_zone::is_shifted_instant;
 use crate::route::step::RowStep;
 use crate::row::RowBuilder;
-use crate::table::column::Table;
 use crate::table::object::TableObject;
 
 const VERSION: &str = "newer compares instants as local times of zone, so a record in the hour that repeats \
@@ -18,7 +17,7 @@ const EXPRESSION: &str = "zone turns this instant into a local time, but the sin
     the expression corrects the shift, remove that conversion at the same time";
 
 /// Returns the columns in which an instant can cause a warning, each with that warning.
-pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (usize, Diagnostic)> {
+pub(super) fn columns(mapping: &Mapping) -> impl Iterator<Item = (usize, Diagnostic)> {
     mapping.converters.iter().enumerate().filter_map(move |(column, converter)| {
         let zone = converter.form.zone.as_ref().filter(|zone| zone.fixed_offset() != Some(0))?;
         if converter.class != Class::WallTime {
@@ -39,7 +38,7 @@ pub(super) fn columns<T: Table>(mapping: &Mapping<T>) -> impl Iterator<Item = (u
 }
 
 /// Returns the warning for a local time that computes an instant, in a session for which UTC was chosen.
-fn parameter_warning<T: Table>(mapping: &Mapping<T>, column: usize) -> Option<&'static str> {
+fn parameter_warning(mapping: &Mapping, column: usize) -> Option<&'static str> {
     let is_utc = |object: &&TableObject| matches!(object, TableObject::UtcSession { is_configured: true });
     mapping.table.objects().iter().find(is_utc)?;
 
@@ -48,8 +47,8 @@ fn parameter_warning<T: Table>(mapping: &Mapping<T>, column: usize) -> Option<&'
 }
 
 /// Returns those of the [`columns`] for which a row has an instant.
-pub(super) fn findings<T: Table>(
-    step: &RowStep<'_, '_, T>,
+pub(super) fn findings(
+    step: &RowStep<'_, '_>,
     row: &RowBuilder<'_>,
 ) -> impl Iterator<Item = (usize, Diagnostic)> {
     columns(step.mapping).filter(move |(column, _)| {

@@ -5,7 +5,6 @@ use oncesink_engine::Diagnostic;
 use crate::map::mapping::Mapping;
 use crate::route::step::RowStep;
 use crate::route::topic::TopicRoutes;
-use crate::table::column::Table;
 
 /// A program that sends MySQL's binary log as plain JSON.
 #[derive(Clone, Copy, PartialEq)]
@@ -16,7 +15,7 @@ pub(crate) enum BinlogReader {
 
 impl BinlogReader {
     /// Recognizes the program by the fields around a row.
-    pub(crate) fn of<T: Table>(step: &RowStep<'_, '_, T>) -> Option<Self> {
+    pub(crate) fn of(step: &RowStep<'_, '_>) -> Option<Self> {
         let is_row =
             matches!(step.mapping.section.rows.as_deref()?, [field] if field == "data" || field == "old");
         let names = step.input.value.filter(|_| is_row)?.names().ok()?;
@@ -37,7 +36,7 @@ pub(crate) struct SampledChanges {
 }
 
 impl SampledChanges {
-    pub(crate) fn note<T: Table>(&mut self, step: &RowStep<'_, '_, T>) {
+    pub(crate) fn note(&mut self, step: &RowStep<'_, '_>) {
         if step.mapping.follows_changed_keys() && step.is_first_row() && BinlogReader::of(step).is_some() {
             let partition = step.input.record.partition();
             self.has_several_partitions |= *self.partition.get_or_insert(partition) != partition;
@@ -45,11 +44,7 @@ impl SampledChanges {
     }
 
     /// Returns a warning if the events of the mapping's table are in several partitions.
-    pub(crate) fn warning<T: Table>(
-        &self,
-        topic: &TopicRoutes<T>,
-        mapping: &Mapping<T>,
-    ) -> Option<Diagnostic> {
+    pub(crate) fn warning(&self, topic: &TopicRoutes, mapping: &Mapping) -> Option<Diagnostic> {
         if !self.has_several_partitions {
             return None;
         }

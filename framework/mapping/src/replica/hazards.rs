@@ -8,13 +8,12 @@ use oncesink_engine::internal::{Decision, Explanation};
 
 use super::target::PUBLISH_VIA_ROOT;
 use super::trigger_writes::written_tables;
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::config::quoting::{extended_list, toml_string};
 use crate::map::mapping::Mapping;
-use crate::table::column::Table;
 use crate::table::object::TableObject;
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Implements [`Sink::hazards`](oncesink_engine::Sink::hazards).
     pub(crate) fn hazards(&self, topic: &str) -> TopicHazards {
         let mut found = TopicHazards::default();
@@ -26,7 +25,7 @@ impl<T: Table> TopicMappings<T> {
     }
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     pub(crate) fn add_hazards(&self, found: &mut TopicHazards) {
         let table = self.table.display();
         let triggers = self.table.behaviour().fired_triggers(&self.section);

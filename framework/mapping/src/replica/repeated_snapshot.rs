@@ -9,11 +9,10 @@ use oncesink_engine::internal::manual::COPYING_A_TABLE_AGAIN;
 use oncesink_engine::{Batch, Record};
 use regex::bytes::Regex;
 
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::decode::arena::RecordArena;
 use crate::route::router::RecordRouter;
 use crate::route::snapshot::FLATTENED_MARKS;
-use crate::table::column::Table;
 
 /// Matches the marks of a table's first snapshot event. A string follows a quote in JSON, its length in
 /// Protobuf, and twice its length in Avro.
@@ -28,7 +27,7 @@ fn may_begin_snapshot(record: &Record<'_>) -> bool {
         || FLATTENED_MARKS.iter().any(is_in_header)
 }
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Logs a warning for each record that begins a snapshot, unless it is the first of its partition.
     pub(crate) fn warn_about_repeated_snapshots(&self, batch: &Batch) {
         for part in batch.parts() {

@@ -8,7 +8,6 @@ use oncesink_engine::internal::names;
 use crate::decode::debezium::{SourceDatabase, source_database};
 use crate::map::cascades::DECIDE_CASCADES;
 use crate::route::step::RowStep;
-use crate::table::column::Table;
 
 /// The code of the warning about lost cascades, if every delete is a bad record until they are decided.
 pub const UNDECIDED_DELETES: &str = "undecided_deletes";
@@ -50,7 +49,7 @@ pub(crate) fn settings(source: Option<SourceDatabase>) -> Vec<String> {
 
 /// Returns a warning if neither the source of this event nor the target carries out cascades. It comes
 /// before the first delete, and also covers the actions for updates.
-pub(crate) fn lost_cascades<T: Table>(step: &RowStep<'_, '_, T>) -> Option<Diagnostic> {
+pub(crate) fn lost_cascades(step: &RowStep<'_, '_>) -> Option<Diagnostic> {
     let mapping = step.mapping;
     let keys = Vec::from_iter(mapping.undecided_cascades().map(|(key, _)| key));
     if keys.is_empty() || source_database(step.input.value?)? != SourceDatabase::Mysql {

@@ -16,11 +16,10 @@ use oncesink_engine::internal::Explanation;
 use oncesink_engine::internal::names;
 use oncesink_engine::internal::tables::NEEDS_REPLICA_MODE;
 
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::batch::order::{OrderRules, TopicOrder};
 use crate::map::mapping::Mapping;
 use crate::route::topic::TopicRoutes;
-use crate::table::column::Table;
 use crate::table::object::TableObject;
 
 const USE_REPLICA_MODE: &str = "Set replica = true in the sink's target";
@@ -29,7 +28,7 @@ const USE_REPLICA_MODE: &str = "Set replica = true in the sink's target";
 pub(super) const PUBLISH_VIA_ROOT: &str = "On the source connector, set publish.via.partition.root=true and list the \
     partitions in table.exclude.list. Then remove their topics from the sink, and copy the table again";
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Returns all warnings about the tables of a topic. `written_tables` names every table that the sink
     /// writes. This implements [`Sink::table_warnings`](oncesink_engine::Sink::table_warnings).
     pub(crate) fn table_warnings(&self, topic: &str, written_tables: &BTreeSet<&str>) -> Vec<Diagnostic> {
@@ -60,7 +59,7 @@ impl<T: Table> TopicMappings<T> {
     #[doc(hidden)]
     pub fn separate_partitions(&self, topic: &str) -> Vec<String> {
         let Ok(routes) = self.topic(topic) else { return Vec::new() };
-        let describe = |mapping: &Mapping<T>| {
+        let describe = |mapping: &Mapping| {
             let message = self.describe_separate_partitions(topic, mapping)?;
             Some(format!("table {}: {message}", mapping.table.display()))
         };
@@ -72,7 +71,7 @@ impl<T: Table> TopicMappings<T> {
     ///
     /// The events do not show partitioning, so this goes by names and columns. For the topic `orders`, it
     /// looks for topics such as `orders_2025` and `orders_2026` whose tables have the same columns.
-    fn describe_separate_partitions(&self, topic: &str, mapping: &Mapping<T>) -> Option<String> {
+    fn describe_separate_partitions(&self, topic: &str, mapping: &Mapping) -> Option<String> {
         if !mapping.section.is_copy() {
             return None;
         }
@@ -101,23 +100,23 @@ impl<T: Table> TopicMappings<T> {
 }
 
 /// Returns whether a mapping changes rows by their key, in a table that has already been created.
-fn updates_existing_table<T: Table>(mapping: &Mapping<T>) -> bool {
+fn updates_existing_table(mapping: &Mapping) -> bool {
     let changes_rows_by_key = mapping.mode.folds();
     let table_exists = mapping.is_open();
     changes_rows_by_key && table_exists
 }
 
-fn column_names<T: Table>(mapping: &Mapping<T>) -> BTreeSet<String> {
+fn column_names(mapping: &Mapping) -> BTreeSet<String> {
     mapping.table.columns().iter().map(|column| column.name.clone()).collect()
 }
 
 /// Returns whether the table of a mapping is a partition of another table, or inherits from one.
-fn has_parent_table<T: Table>(mapping: &Mapping<T>) -> bool {
+fn has_parent_table(mapping: &Mapping) -> bool {
     mapping.table.objects().iter().any(|object| matches!(object, TableObject::Ancestor { .. }))
 }
 
 /// Returns a warning for each table of a topic whose triggers affect how it is written.
-fn trigger_warnings<T: Table>(routes: &TopicRoutes<T>) -> impl Iterator<Item = Diagnostic> {
+fn trigger_warnings(routes: &TopicRoutes) -> impl Iterator<Item = Diagnostic> {
     let order = TopicOrder::new(routes);
     routes.sections.iter().enumerate().filter_map(move |(section, route)| {
         let mapping = route.mapping()?;
@@ -126,7 +125,7 @@ fn trigger_warnings<T: Table>(routes: &TopicRoutes<T>) -> impl Iterator<Item = D
 }
 
 /// Returns a warning for each object of a mapping's table that can stop the sink or change its rows.
-fn object_warnings<T: Table>(mapping: &Mapping<T>, written_tables: &BTreeSet<&str>) -> Vec<Diagnostic> {
+fn object_warnings(mapping: &Mapping, written_tables: &BTreeSet<&str>) -> Vec<Diagnostic> {
     let objects = mapping.table.objects();
     let is_written_parent = |object: &TableObject| match object {
         TableObject::Ancestor { name, is_partitioned: true } => written_tables.contains(name.as_str()),
@@ -152,9 +151,9 @@ fn object_warnings<T: Table>(mapping: &Mapping<T>, written_tables: &BTreeSet<&st
 }
 
 /// Returns the message for an object, or `None` if it is harmless for this mapping or is reported elsewhere.
-fn describe_object<T: Table>(
+fn describe_object(
     object: &TableObject,
-    mapping: &Mapping<T>,
+    mapping: &Mapping,
     written_tables: &BTreeSet<&str>,
 ) -> Option<Explanation> {
     let message = match object {
@@ -215,8 +214,8 @@ fn describe_object<T: Table>(
 }
 
 /// Returns the message for a unique index, or `None` if it is harmless or the user has accepted it.
-fn describe_unique_index<T: Table>(
-    mapping: &Mapping<T>,
+fn describe_unique_index(
+    mapping: &Mapping,
     name: &str,
     columns: &[String],
     fix: Option<&str>,

@@ -8,9 +8,8 @@ use crate::decode::debezium::{SourceDatabase, source_database};
 use crate::decode::document::Document;
 use crate::map::cascades::DECIDE_CASCADES;
 use crate::route::step::{RowAction, RowStep};
-use crate::table::column::Table;
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     #[inline]
     pub(crate) fn note_lost_cascade(&self) {
         let mapping = self.mapping;

@@ -12,9 +12,8 @@ use crate::decode::document::{Document, JsonNode, RowLocation};
 use crate::decode::json::{self, Members};
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
-use crate::table::column::Table;
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns whether the mapping deletes the old row of a changed key. A history has no `delete_when`, and
     /// the key of a total is not that of a source row.
     #[inline]
@@ -51,18 +50,18 @@ impl<T: Table> Mapping<T> {
     }
 }
 
-impl<T: Table> TopicRoutes<T> {
+impl TopicRoutes {
     /// Returns whether a mapping with `rows = "value.old"` deletes from the table of this one.
-    pub(crate) fn has_mapping_for_old_keys(&self, mapping: &Mapping<T>) -> bool {
+    pub(crate) fn has_mapping_for_old_keys(&self, mapping: &Mapping) -> bool {
         self.mappings()
             .any(|other| other.deletes_rows_at("old") && other.table.display() == mapping.table.display())
     }
 }
 
-impl<'b, T: Table> RoutedValue<'_, 'b, T> {
+impl<'b> RoutedValue<'_, 'b> {
     /// Returns the fields that `old` has for each row. The list is empty unless some of them affect a key.
     #[inline]
-    pub(super) fn old_rows_with_keys(&self, mapping: &Mapping<T>, event: &Document<'b>) -> Vec<Members<'b>> {
+    pub(super) fn old_rows_with_keys(&self, mapping: &Mapping, event: &Document<'b>) -> Vec<Members<'b>> {
         let old = mapping.follows_changed_keys().then(|| event.field("old").ok()?).flatten();
         let rows = match old.map(|old| old.raw) {
             Some(raw) if raw.starts_with('{') => vec![raw],
@@ -93,7 +92,7 @@ impl<'b, T: Table> RoutedValue<'_, 'b, T> {
     /// Returns whether the event names a column of the source's key that is not in the mapping's key. Several
     /// source rows can then share a row, which stays when one of them moves to another.
     #[cold]
-    fn lacks_source_key(&self, mapping: &Mapping<T>, event: &Document<'b>) -> bool {
+    fn lacks_source_key(&self, mapping: &Mapping, event: &Document<'b>) -> bool {
         let Some(data) = self.rows_of(mapping) else { return false };
         let row = json::elements(data).ok().and_then(|rows| rows.first().copied()).unwrap_or(data);
         let fields = json::fields(row).unwrap_or_default();
@@ -118,7 +117,7 @@ impl<'b, T: Table> RoutedValue<'_, 'b, T> {
     }
 }
 
-impl<'b, T: Table> RowStep<'_, 'b, T> {
+impl<'b> RowStep<'_, 'b> {
     /// Returns the delete that must precede this write, if `old_rows` gives its row another key.
     #[inline]
     pub(super) fn delete_of_changed_key(&self, old_rows: &[Members<'b>]) -> Option<Self> {

@@ -12,7 +12,6 @@ use oncesink_engine::BadRecord;
 use oncesink_engine::internal::{Decision, names};
 
 use super::step::RowStep;
-use crate::table::column::Table;
 
 /// The number of different doubts that are kept for a record, which can have any number of rows.
 const DOUBTS_MAX: usize = 100;
@@ -97,7 +96,7 @@ pub(crate) fn causes(doubt: &BadRecord, error: &BadRecord) -> bool {
     }
 }
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Notes a doubt about the record. `why` gives the cause and the answers.
     #[cold]
     pub(super) fn doubt(&self, decision: Decision, why: &str) {

@@ -18,7 +18,7 @@ pub(super) struct Payloads<'p, 'b> {
     pub(super) of_value: Option<&'p Document<'b>>,
 }
 
-impl<T: Table> TopicRoutes<T> {
+impl TopicRoutes {
     pub(super) fn unwraps_values(&self) -> bool {
         self.mappings().all(|mapping| mapping.section.unwraps_value != Some(false))
     }
@@ -51,13 +51,13 @@ impl<T: Table> TopicRoutes<T> {
                 return None;
             };
 
-            let message = self.describe_envelope(&mapping.table, part);
+            let message = self.describe_envelope(&*mapping.table, part);
             Some(mapping.undecided(record, Decision::Envelope, message, None))
         })
     }
 
     #[cold]
-    fn describe_envelope(&self, table: &T, part: &str) -> String {
+    fn describe_envelope(&self, table: &dyn Table, part: &str) -> String {
         let scope =
             if self.configured_mappings().nth(1).is_some() { " in all mappings of the topic" } else { "" };
         let unread = if part == "key" { "ignore_key_fields" } else { "exclude" };

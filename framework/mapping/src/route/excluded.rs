@@ -11,29 +11,27 @@ use crate::decode::error::RecordError;
 use crate::map::excluded::{Cutter, TwofoldEntry};
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::UnmappedFields;
-use crate::table::column::Table;
 
-impl<T: Table> RoutedValue<'_, '_, T> {
+impl RoutedValue<'_, '_> {
     /// Returns how a field of the value relates to the excluded ones.
     pub(super) fn exclusion(&self, path: &[Cow<'_, str>]) -> Exclusion {
         self.mappings().map(|(_, mapping)| mapping.section.excluded.at(Root::Value, path)).collect()
     }
 }
 
-impl<'b, T: Table> RowStep<'_, 'b, T> {
+impl<'b> RowStep<'_, 'b> {
     /// Returns how a field of the row relates to the excluded ones.
     pub(crate) fn exclusion(&self, path: &[Cow<'_, str>]) -> Exclusion {
-        let by =
-            |(_, other): (usize, &Mapping<T>)| match (&other.section.excluded, &self.mapping.section.rows) {
-                (excluded, _) if excluded.is_empty() => Exclusion::default(),
-                (excluded, _) if other.has_same_rows(self.mapping) => excluded.at(Root::Row, path),
-                // A name that is meant for nested rows must not drop their parent's field of the same name.
-                (excluded, _) if self.is_at_top() => excluded.at_rooted(Root::Value, path),
-                (excluded, Some(rows)) => {
-                    excluded.at(Root::Value, &Vec::from_iter(rows.iter().map(Cow::from).chain(path.to_vec())))
-                }
-                (_, None) => Exclusion::default(),
-            };
+        let by = |(_, other): (usize, &Mapping)| match (&other.section.excluded, &self.mapping.section.rows) {
+            (excluded, _) if excluded.is_empty() => Exclusion::default(),
+            (excluded, _) if other.has_same_rows(self.mapping) => excluded.at(Root::Row, path),
+            // A name that is meant for nested rows must not drop their parent's field of the same name.
+            (excluded, _) if self.is_at_top() => excluded.at_rooted(Root::Value, path),
+            (excluded, Some(rows)) => {
+                excluded.at(Root::Value, &Vec::from_iter(rows.iter().map(Cow::from).chain(path.to_vec())))
+            }
+            (_, None) => Exclusion::default(),
+        };
         self.input.mappings().map(by).collect()
     }
 

@@ -13,9 +13,9 @@ use crate::map::key_fields::SOURCE_TABLE;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::{UnmappedFields, paths};
 use crate::route::step::{RecordResult, RowStep};
-use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::column::AcceptedValueKind;
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Fails if the record key cannot be decoded. Only call this if the mapping reads the key.
     #[inline]
     pub(crate) fn check_key_is_readable(&self) -> Result<(), RecordError> {
@@ -88,7 +88,7 @@ impl<T: Table> RowStep<'_, '_, T> {
     }
 }
 
-fn message<T: Table>(mapping: &Mapping<T>, left: &UnmappedFields<'_>) -> String {
+fn message(mapping: &Mapping, left: &UnmappedFields<'_>) -> String {
     let places = paths(left);
     let shown: Vec<String> = places.iter().map(|place| names::field(place)).collect();
     let list = names::list(shown.iter().map(String::as_str));

@@ -19,7 +19,6 @@ use crate::decode::document::{Document, RowLocation};
 use crate::decode::error::RecordError;
 use crate::map::mapping::Mapping;
 use crate::map::unkeyed::PLACEHOLDERS;
-use crate::table::column::Table;
 
 /// The fields of a full change event that describe the change, and not the row.
 const EVENT_FIELDS: [&str; 6] = ["op", "source", "transaction", "ts_ms", "ts_us", "ts_ns"];
@@ -58,7 +57,7 @@ pub(super) fn tests_operation(when: &RecordFilter) -> bool {
     when.field_paths().filter_map(top_level_field).any(|name| ["op", "__op", DELETED].contains(&name))
 }
 
-impl<T: Table> TopicRoutes<T> {
+impl TopicRoutes {
     /// Returns whether a condition tests the key or the row of change events.
     pub(super) fn filters_change_events(&self) -> bool {
         self.is_debezium()
@@ -76,7 +75,7 @@ impl<T: Table> TopicRoutes<T> {
         input: FilterInput<'_, '_>,
         candidates: &[usize],
         is_unknown: impl Fn(&FieldPath) -> bool,
-    ) -> Vec<(usize, &Mapping<T>)> {
+    ) -> Vec<(usize, &Mapping)> {
         let mut takers = Vec::new();
         for (index, section) in self.among(candidates) {
             match section {
@@ -116,7 +115,7 @@ impl<T: Table> TopicRoutes<T> {
         let takers = self.takers_without(input, candidates, |path| {
             is_in_flat_row(path) && !is_in_key(path) && is_blank(input, path)
         });
-        let deletes = |mapping: &Mapping<T>| {
+        let deletes = |mapping: &Mapping| {
             let applies = mapping.section.has_deleting_records() || mapping.has_column_for_delete_mark();
             let events = mapping.section.events;
             mapping.section.is_copy()
@@ -134,7 +133,7 @@ impl<T: Table> TopicRoutes<T> {
         input: FilterInput<'_, '_>,
         candidates: &[usize],
         matched: &[usize],
-    ) -> Vec<&Mapping<T>> {
+    ) -> Vec<&Mapping> {
         // Testing the operation first keeps this cheap for all other events.
         let is_truncate = |value: &Document<'_>| {
             ["op", "__op"].iter().any(|name| matches!(value.field(name), Ok(Some(op)) if op.raw == "\"t\""))
@@ -150,10 +149,10 @@ impl<T: Table> TopicRoutes<T> {
     }
 }
 
-impl<T: Table> RoutedValue<'_, '_, T> {
+impl RoutedValue<'_, '_> {
     /// Makes a truncate bad unless all the mappings that it has missed skip truncates.
     #[cold]
-    pub(super) fn reject_missed_truncate(&self, missed: &[&Mapping<T>]) -> RecordResult {
+    pub(super) fn reject_missed_truncate(&self, missed: &[&Mapping]) -> RecordResult {
         let Some(mapping) =
             missed.iter().find(|mapping| mapping.section.truncate != Some(TruncateAction::Skip))
         else {
@@ -191,7 +190,7 @@ impl<T: Table> RoutedValue<'_, '_, T> {
                 && *path != FieldPath::Record(Path::Topic)
         };
         let fits =
-            |mapping: &&Mapping<T>| mapping.section.when.fits_without(self.tested, is_ignored) == Ok(true);
+            |mapping: &&Mapping| mapping.section.when.fits_without(self.tested, is_ignored) == Ok(true);
         let Some(mapping) =
             self.topic.among(self.candidates).filter_map(|(_, route)| route.mapping()).find(fits)
         else {
@@ -208,7 +207,7 @@ impl<T: Table> RoutedValue<'_, '_, T> {
     }
 }
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Returns this step as a hidden delete, or notes a doubt if it cannot be applied.
     #[cold]
     pub(super) fn into_hidden_delete(self) -> Option<Self> {

@@ -21,7 +21,6 @@ use crate::decode::debezium::{ChangeEvent, is_unavailable};
 use crate::decode::document::RowLocation;
 use crate::decode::error::RecordError;
 use crate::map::mapping::Mapping;
-use crate::table::column::Table;
 
 pub(super) const ANSWERS: &str = "To delete such rows, set moved_rows = \"remove\", which needs one source row \
     for each record key, and REPLICA IDENTITY FULL to test large values. To leave them, set moved_rows = \"keep\"";
@@ -84,7 +83,7 @@ struct TestedEvent<'i, 'b> {
 }
 
 impl<'i, 'b> TestedEvent<'i, 'b> {
-    fn read<T: Table>(mapping: &Mapping<T>, input: FilterInput<'i, 'b>) -> Option<Self> {
+    fn read(mapping: &Mapping, input: FilterInput<'i, 'b>) -> Option<Self> {
         let (value, events) = (input.value?, mapping.section.events);
         let is_column = |field: &str| mapping.slot_for(field).is_some();
 
@@ -104,10 +103,10 @@ impl<'i, 'b> TestedEvent<'i, 'b> {
 
     /// Applies the filter that consists of a mapping's `when` and the skips among the `earlier` sections.
     /// `is_matched` says that the router has given the event to the mapping, in spite of any zero time.
-    fn verdict<'t, T: 't>(
+    fn verdict<'t>(
         &self,
         when: &RecordFilter,
-        earlier: impl Iterator<Item = &'t TableRoute<T>>,
+        earlier: impl Iterator<Item = &'t TableRoute>,
         is_matched: bool,
     ) -> Verdict<'b> {
         let (mut is_outside, mut is_unknown) = (false, false);
@@ -199,7 +198,7 @@ impl<'i, 'b> TestedEvent<'i, 'b> {
 }
 
 /// Returns the indices of the copies whose filters may test the row, in ascending order.
-pub(super) fn filtered_copies<T: Table>(sections: &[TableRoute<T>]) -> Vec<usize> {
+pub(super) fn filtered_copies(sections: &[TableRoute]) -> Vec<usize> {
     let (mut copies, mut follows_filtering_skip) = (Vec::new(), false);
     for (index, section) in sections.iter().enumerate() {
         let tests_row = section.when().field_paths().any(is_in_flat_row);
@@ -214,7 +213,7 @@ pub(super) fn filtered_copies<T: Table>(sections: &[TableRoute<T>]) -> Vec<usize
     copies
 }
 
-impl<T: Table> TopicRoutes<T> {
+impl TopicRoutes {
     /// Applies the filters of the copies among the `candidates`. Corrects `matched`, because they read some
     /// fields from the key, and adds to `misses`. If the event `is_written` already, whatever would only stop
     /// it is left out.
@@ -277,7 +276,7 @@ impl<T: Table> TopicRoutes<T> {
     }
 }
 
-impl<'b, T: Table> RoutedValue<'_, 'b, T> {
+impl<'b> RoutedValue<'_, 'b> {
     /// Returns whether a miss says what becomes of the event, so that no mapping has to take it.
     pub(super) fn settles_event(&self, miss: &Miss<'_>) -> bool {
         let mapping = self.topic.sections[miss.section].mapping();
@@ -295,8 +294,8 @@ impl<'b, T: Table> RoutedValue<'_, 'b, T> {
     pub(super) fn step_of_miss<'s>(
         &'s self,
         miss: &Miss<'b>,
-        mapping: &'s Mapping<T>,
-    ) -> Result<Option<RowStep<'s, 'b, T>>, RecordError> {
+        mapping: &'s Mapping,
+    ) -> Result<Option<RowStep<'s, 'b>>, RecordError> {
         let option = mapping.section.moved_rows;
         let Some(event) = self.value.filter(|_| option != Some(MovedRowsAction::Keep)) else {
             return Ok(None);
@@ -329,7 +328,7 @@ impl<'b, T: Table> RoutedValue<'_, 'b, T> {
     }
 }
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Returns this step as a removal, unless no row can have its key. Notes a doubt if it cannot be taken.
     fn into_removal(self) -> Option<Self> {
         let step = Self { kind: StepKind::Removal, ..self };

@@ -24,7 +24,6 @@ use crate::decode::error::RecordError;
 use crate::dialect::SqlDialect;
 use crate::map::mapping::Mapping;
 use crate::map::table_state::{TableObstacle, TableState};
-use crate::table::column::Table;
 
 /// The limit in bytes for each part of a name, on a database that has none.
 const NAME_MAX: usize = 255;
@@ -39,7 +38,7 @@ pub(crate) struct PatternRoutes {
 }
 
 impl PatternRoutes {
-    pub(super) fn all<T>(sections: &[TableRoute<T>]) -> Vec<Self> {
+    pub(super) fn all(sections: &[TableRoute]) -> Vec<Self> {
         let (mut all, mut by_name) = (Vec::new(), HashMap::new());
         for (index, route) in sections.iter().enumerate() {
             let Some(section) = route.mapping().map(|mapping| &mapping.section) else { continue };
@@ -82,7 +81,7 @@ pub(crate) fn forbidden_table(name: &TableName, dialect: &SqlDialect) -> Option<
     })
 }
 
-impl<T: Table> TopicRoutes<T> {
+impl TopicRoutes {
     /// Puts the table that a record names in the place of each stand-in. `name` is a buffer.
     #[inline]
     pub(super) fn choose_tables(
@@ -122,7 +121,7 @@ impl<T: Table> TopicRoutes<T> {
             // The pattern cannot have written a row to remove.
             misses.retain(|miss| miss.section != *stand_in);
 
-            let has_table = |other: &Mapping<T>| {
+            let has_table = |other: &Mapping| {
                 let table = other.section.table(input.record.topic()).ok().filter(|_| !other.is_statement());
                 table.is_some_and(|table| pattern.is_same_table(&table, &name))
             };
@@ -135,7 +134,7 @@ impl<T: Table> TopicRoutes<T> {
     }
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns the table that a record names for this mapping's pattern, or why it names none.
     fn named_table(&self, input: FilterInput<'_, '_>) -> Option<Result<TableName, RecordError>> {
         let pattern = self.section.table_pattern()?;
@@ -212,9 +211,9 @@ pub(crate) fn describe_dropped_table(table: &str, topic: &str) -> String {
     )
 }
 
-impl<'i, T: Table> RoutedValue<'i, '_, T> {
+impl<'i> RoutedValue<'i, '_> {
     /// Returns the mappings of patterns that this value concerns, and that have no open table.
-    fn without_open_table(&self) -> impl Iterator<Item = &'i Mapping<T>> {
+    fn without_open_table(&self) -> impl Iterator<Item = &'i Mapping> {
         let (topic, missed) = (self.topic, self.misses.iter().map(|miss| miss.section));
         let mappings =
             self.matched.iter().copied().chain(missed).filter_map(|at| topic.sections[at].mapping());
@@ -236,7 +235,7 @@ impl<'i, T: Table> RoutedValue<'i, '_, T> {
             return Ok(());
         }
 
-        let is_unknown = |mapping: &&Mapping<T>| match &mapping.state {
+        let is_unknown = |mapping: &&Mapping| match &mapping.state {
             TableState::Open | TableState::ToBeCreated(_) => false,
             TableState::StandIn(_) => matches!(mapping.named_table(self.tested), Some(Ok(_))),
             TableState::Blocked(_, obstacle) => !matches!(obstacle, TableObstacle::Missing(_)),

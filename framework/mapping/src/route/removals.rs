@@ -10,7 +10,7 @@ use crate::decode::error::RecordError;
 use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::table::column::Table;
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns whether a value deletes the rows that it would otherwise write.
     pub(super) fn is_deleted_by(&self, input: FilterInput<'_, '_>) -> Result<bool, RecordError> {
         let deletes_on_null = self.section.null_rows == Some(NullRowsAction::Delete);
@@ -21,7 +21,7 @@ impl<T: Table> Mapping<T> {
     }
 }
 
-impl<T: Table> RoutedValue<'_, '_, T> {
+impl RoutedValue<'_, '_> {
     #[inline]
     pub(super) fn note_doubtful_removals(&self) {
         if self.delete_count > 0 || self.skip().is_some() {
@@ -34,7 +34,7 @@ impl<T: Table> RoutedValue<'_, '_, T> {
 
     /// Notes a null in place of the rows, unless it is clear that the stored rows stay.
     #[cold]
-    pub(super) fn note_null_rows(&self, mapping: &Mapping<T>, path: &[String]) {
+    pub(super) fn note_null_rows(&self, mapping: &Mapping, path: &[String]) {
         // A running total has nothing to add.
         let is_undecided =
             mapping.overwrites && mapping.section.null_rows.is_none() && mapping.merge.sums.is_empty();
@@ -57,19 +57,19 @@ impl<T: Table> RoutedValue<'_, '_, T> {
 
     /// Notes a tombstone that passes a mapping by only because it has no value for the condition to test.
     fn note_missed_tombstone(&self) {
-        let is_decided_for = |table: &T| {
+        let is_decided_for = |table: &dyn Table| {
             let mut others = self.mappings().map(|(_, other)| other);
             others.any(|other| {
                 other.tombstones != TombstonePolicy::Bad && other.table.display() == table.display()
             })
         };
-        let is_missed = |mapping: &&Mapping<T>| {
+        let is_missed = |mapping: &&Mapping| {
             let when = &mapping.section.when;
             mapping.overwrites
                 && mapping.section.delete.is_none()
                 && when.reads_value()
                 && when.fits(self.tested) == Ok(true)
-                && !is_decided_for(&mapping.table)
+                && !is_decided_for(&*mapping.table)
         };
 
         let reached = self.matched.iter().copied().find(|nth| self.topic.sections[*nth].mapping().is_none());

@@ -28,11 +28,10 @@ use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::text::{TextDecoder, TextFormat};
 use crate::map::mapping::Mapping;
-use crate::table::column::Table;
 
 /// Decodes the records of one topic, and splits each into steps for the table mappings that take it.
-pub(crate) struct RecordRouter<'t, 'b, T> {
-    topic: &'t TopicRoutes<T>,
+pub(crate) struct RecordRouter<'t, 'b> {
+    topic: &'t TopicRoutes,
     arena: &'b RecordArena,
     /// Decodes the values whose format can be detected from the record.
     value_decoder: DocumentDecoder<'b>,
@@ -76,11 +75,11 @@ pub(crate) struct RecordRouter<'t, 'b, T> {
     doubt: Doubt,
 }
 
-impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
-    pub(crate) fn new(topic: &'t TopicRoutes<T>, arena: &'b RecordArena) -> Self {
+impl<'t, 'b> RecordRouter<'t, 'b> {
+    pub(crate) fn new(topic: &'t TopicRoutes, arena: &'b RecordArena) -> Self {
         let reads_key = topic.mappings().any(|mapping| mapping.reads_key || mapping.section.is_debezium)
             || topic.has_condition_on_key();
-        let needs_whole_array = |mapping: &Mapping<T>| {
+        let needs_whole_array = |mapping: &Mapping| {
             // `rows = "value"` has an empty path, and makes the elements the rows of a single value.
             let has_rows_at_root = mapping.section.rows.as_ref().is_some_and(Vec::is_empty);
             has_rows_at_root || mapping.stores_arrays_whole()
@@ -122,7 +121,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
 
     /// Returns a router for records that the sink has written. If one of them is a lone tombstone that cannot
     /// delete, or is outside a filter without `moved_rows`, it has changed nothing.
-    pub(crate) fn for_written_records(topic: &'t TopicRoutes<T>, arena: &'b RecordArena) -> Self {
+    pub(crate) fn for_written_records(topic: &'t TopicRoutes, arena: &'b RecordArena) -> Self {
         Self { has_written_records: true, ..Self::new(topic, arena) }
     }
 
@@ -135,7 +134,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     pub(crate) fn route(
         &mut self,
         record: &Record<'b>,
-        on_step: &mut dyn FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_step: &mut dyn FnMut(&RowStep<'_, 'b>) -> RecordResult,
     ) -> RecordResult {
         self.route_values(record, &mut |input| input.for_each_step(on_step))
     }
@@ -144,7 +143,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     pub(crate) fn route_to_open_tables(
         &mut self,
         record: &Record<'b>,
-        on_step: &mut dyn FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_step: &mut dyn FnMut(&RowStep<'_, 'b>) -> RecordResult,
     ) -> RecordResult {
         self.route_values(record, &mut |input| {
             input.require_tables()?;
@@ -168,7 +167,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     pub(crate) fn route_values(
         &mut self,
         record: &Record<'b>,
-        on_value: &mut dyn FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
+        on_value: &mut dyn FnMut(&RoutedValue<'_, 'b>) -> RecordResult,
     ) -> RecordResult {
         self.doubt.take();
 
@@ -216,7 +215,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
     pub(crate) fn route_key(
         &mut self,
         record: &Record<'b>,
-        on_step: &mut dyn FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_step: &mut dyn FnMut(&RowStep<'_, 'b>) -> RecordResult,
     ) -> RecordResult {
         let key = &self.decode_key(record);
         let topic = self.topic;
@@ -300,7 +299,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         values: Vec<JsonNode<'b>>,
         key: &Result<RecordKey<'b>, RecordError>,
         payloads: Payloads<'_, 'b>,
-        on_value: &mut dyn FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
+        on_value: &mut dyn FnMut(&RoutedValue<'_, 'b>) -> RecordResult,
     ) -> RecordResult {
         for (nth, node) in values.into_iter().enumerate() {
             // A blank line of CSV has an index, but no row. A record with a schema is not CSV.
@@ -335,7 +334,7 @@ impl<'t, 'b, T: Table> RecordRouter<'t, 'b, T> {
         key: &Result<RecordKey<'b>, RecordError>,
         nth: Option<usize>,
         payloads: Payloads<'_, 'b>,
-        on_value: &mut dyn FnMut(&RoutedValue<'_, 'b, T>) -> RecordResult,
+        on_value: &mut dyn FnMut(&RoutedValue<'_, 'b>) -> RecordResult,
     ) -> RecordResult {
         let topic = self.topic;
         let csv = self.csv.clone();

@@ -5,7 +5,6 @@ use oncesink_engine::internal::Decision;
 
 use crate::map::key_fields::SOURCE_TABLE;
 use crate::route::step::{RowAction, RowStep, StepKind};
-use crate::table::column::Table;
 use crate::value::Value;
 
 /// The values of `source.snapshot` in an initial or a blocking snapshot.
@@ -24,7 +23,7 @@ pub(crate) enum SnapshotVersion {
     Clear,
 }
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Returns `None` unless this step applies a snapshot event whose version cannot be used. `cell` is the
     /// event's value for the version column.
     pub(crate) fn snapshot_version(&self, column: usize, cell: Option<Value<'_>>) -> Option<SnapshotVersion> {

@@ -23,7 +23,6 @@ use crate::map::excluded::Cutter;
 use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
 use crate::map::projection::{self, Projection};
 use crate::map::source::ColumnSource;
-use crate::table::column::Table;
 
 /// The result of processing one record.
 pub(crate) type RecordResult = Result<(), Box<BadRecord>>;
@@ -69,8 +68,8 @@ pub(super) enum Inference {
 }
 
 /// A record's value, or one of several objects in it, together with the table mappings that take it.
-pub(crate) struct RoutedValue<'i, 'b, T> {
-    pub(crate) topic: &'i TopicRoutes<T>,
+pub(crate) struct RoutedValue<'i, 'b> {
+    pub(crate) topic: &'i TopicRoutes,
     /// The indices of the value's [candidates](super::patterns).
     pub(super) candidates: &'i [usize],
     /// The indices of the mappings that take the value.
@@ -93,11 +92,11 @@ pub(crate) struct RoutedValue<'i, 'b, T> {
 }
 
 /// One action of one table mapping for a value, such as writing a row.
-pub(crate) struct RowStep<'s, 'b, T> {
-    pub(crate) input: &'s RoutedValue<'s, 'b, T>,
+pub(crate) struct RowStep<'s, 'b> {
+    pub(crate) input: &'s RoutedValue<'s, 'b>,
     /// The index of the mapping among those of its topic.
     pub(crate) section: usize,
-    pub(crate) mapping: &'s Mapping<T>,
+    pub(crate) mapping: &'s Mapping,
     pub(crate) action: RowAction,
     /// Where the row is in the value, if the step has one.
     pub(crate) location: Option<RowLocation<'b>>,
@@ -109,9 +108,9 @@ pub(crate) struct RowStep<'s, 'b, T> {
 /// An action, with the row that it applies to.
 type ActionWithRow<'b> = (RowAction, Option<RowLocation<'b>>);
 
-impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
+impl<'i, 'b> RoutedValue<'i, 'b> {
     /// Returns the mappings that write this value, each with its index.
-    pub(crate) fn mappings(&self) -> impl Iterator<Item = (usize, &'i Mapping<T>)> + use<'i, T> {
+    pub(crate) fn mappings(&self) -> impl Iterator<Item = (usize, &'i Mapping)> + use<'i> {
         let topic = self.topic;
         self.matched.iter().filter_map(|index| Some((*index, topic.sections[*index].mapping()?)))
     }
@@ -129,7 +128,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     #[inline(never)]
     pub(super) fn for_each_step(
         &self,
-        on_step: &mut dyn FnMut(&RowStep<'_, 'b, T>) -> RecordResult,
+        on_step: &mut dyn FnMut(&RowStep<'_, 'b>) -> RecordResult,
     ) -> RecordResult {
         if self.matched.is_empty() && !self.misses.iter().any(|miss| self.settles_event(miss)) {
             let is_outside_filter = !self.misses.is_empty();
@@ -201,17 +200,17 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     pub(super) fn step<'s>(
         &'s self,
         section: usize,
-        mapping: &'s Mapping<T>,
+        mapping: &'s Mapping,
         (action, location): ActionWithRow<'b>,
         element: Option<usize>,
-    ) -> RowStep<'s, 'b, T> {
+    ) -> RowStep<'s, 'b> {
         RowStep { input: self, section, mapping, action, location, element, kind: StepKind::Plain }
     }
 
     /// Returns what a Debezium event does to the table of a mapping, or `None` if it does nothing.
     pub(super) fn action_of_event(
         &self,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         event: &Document<'b>,
     ) -> Result<Option<ActionWithRow<'b>>, RecordError> {
         let deletes = mapping.tombstones == TombstonePolicy::Delete;
@@ -256,7 +255,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     /// Takes the steps for the option `rows`, which names an object or an array of objects.
     fn for_each_nested_row(
         &self,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         value: &Document<'b>,
         path: &[String],
         step: &mut dyn FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
@@ -291,7 +290,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     /// Takes the steps of a value that meets `delete_when`, which delete the rows that it would write.
     fn for_each_delete(
         &self,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         value: &Document<'b>,
         step: &mut dyn FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
     ) -> RecordResult {
@@ -325,7 +324,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     /// name, and the whole record would be lost.
     fn check_nothing_is_lost(
         &self,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         value: &Document<'b>,
         path: &[String],
     ) -> RecordResult {
@@ -358,7 +357,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     }
 
     /// Returns the JSON at a mapping's path in `rows`, unless that path is missing.
-    pub(crate) fn rows_of(&self, mapping: &Mapping<T>) -> Option<&'b str> {
+    pub(crate) fn rows_of(&self, mapping: &Mapping) -> Option<&'b str> {
         Some(self.value?.json_at(mapping.section.rows.as_ref()?).ok()??.raw)
     }
 
@@ -366,7 +365,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         self.mappings().all(|(_, mapping)| self.rows_of(mapping).is_none())
     }
 
-    pub(super) fn has_rows_for(&self, mapping: &Mapping<T>) -> bool {
+    pub(super) fn has_rows_for(&self, mapping: &Mapping) -> bool {
         mapping.is_parent() || self.rows_of(mapping).is_some_and(|rows| !json::is_null_or_empty_array(rows))
     }
 
@@ -384,7 +383,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
         self.matched.len() > 1 && self.mappings().nth(1).is_some()
     }
 
-    pub(crate) fn is_taken_by(&self, mapping: &Mapping<T>) -> bool {
+    pub(crate) fn is_taken_by(&self, mapping: &Mapping) -> bool {
         self.mappings().any(|(_, other)| std::ptr::eq(other, mapping))
     }
 
@@ -400,14 +399,14 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
 
     /// Returns whether a field is one of the [outer keys](Self::outer_keys). Only a field with a fitting name
     /// needs a pass over the value.
-    pub(super) fn is_outer_key(&self, mapping: &Mapping<T>, field: &str) -> bool {
+    pub(super) fn is_outer_key(&self, mapping: &Mapping, field: &str) -> bool {
         let fits =
             |column: &usize| mapping.section.naming.matches(field, &mapping.table.columns()[*column].name);
         mapping.outer_keys.iter().any(fits) && self.outer_keys(mapping).any(|name| name == field)
     }
 
     /// Returns the fields of the value that fill the key columns of a mapping whose rows are nested.
-    fn outer_keys<'s>(&'s self, mapping: &'s Mapping<T>) -> impl Iterator<Item = &'s str> {
+    fn outer_keys<'s>(&'s self, mapping: &'s Mapping) -> impl Iterator<Item = &'s str> {
         let field = move |column: &usize| mapping.member_for_key(*column, self.value?.names().ok()?).ok()?;
         mapping.outer_keys.iter().filter_map(field)
     }
@@ -415,8 +414,7 @@ impl<'i, 'b, T: Table> RoutedValue<'i, 'b, T> {
     /// Returns what the mappings read of the value that surrounds their rows. Returns `None` if the value
     /// itself is the row of some mapping or is stored whole, because all its fields are then accounted for.
     pub(crate) fn outer_projection(&self) -> Option<Projection> {
-        let takes_all =
-            |(_, mapping): (usize, &Mapping<T>)| mapping.is_parent() || mapping.stores_whole_value();
+        let takes_all = |(_, mapping): (usize, &Mapping)| mapping.is_parent() || mapping.stores_whole_value();
         if self.mappings().any(takes_all) {
             return None;
         }
@@ -459,7 +457,7 @@ fn not_rows(path: &[String]) -> RecordError {
     )
 }
 
-impl<'b, T: Table> RowStep<'_, 'b, T> {
+impl<'b> RowStep<'_, 'b> {
     /// Returns the row as JSON. This prints the value if it is the row and was not decoded from JSON.
     pub(crate) fn row(&self) -> Option<JsonNode<'b>> {
         Some(self.input.value?.row(self.location?))
@@ -540,7 +538,7 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
     /// Returns whether something else uses a field of the row for which this mapping has no column.
     pub(crate) fn is_field_used_elsewhere(&self, field: &str) -> bool {
         let own = &self.mapping.section;
-        let takes = |(section, other): (usize, &Mapping<T>)| {
+        let takes = |(section, other): (usize, &Mapping)| {
             section != self.section
                 && !(own.adds_columns && other.section.adds_columns)
                 && other.has_same_rows(self.mapping)

@@ -8,9 +8,8 @@ use crate::config::exclusions::Root;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::Coverage;
 use crate::map::source::ColumnSource;
-use crate::table::column::Table;
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Returns whether the field at a path is stored, although no field path names it. A column that lists
     /// `entry` in its option `keep` does not count.
     pub(crate) fn stores_unnamed_field(&self, root: Root, path: &[Cow<'_, str>], entry: &str) -> bool {
@@ -34,7 +33,7 @@ impl<T: Table> RowStep<'_, '_, T> {
     }
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns whether a field that has no column is collected, or gets one.
     pub(crate) fn stores_new_fields(&self) -> bool {
         matches!(self.unknown, UnknownFieldPolicy::Column(_)) || self.section.adds_columns || !self.is_open()

@@ -10,10 +10,9 @@ use crate::config::{CsvFields, FieldPath, RecordFilter};
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
-use crate::table::column::Table;
 use crate::value::Value;
 
-impl<T: Table> TopicRoutes<T> {
+impl TopicRoutes {
     /// Returns how the conditions read CSV, or `None` if the topic does not have CSV.
     pub(crate) fn csv_fields(&self, arena: &RecordArena) -> Option<CsvFields<'_>> {
         let format = self.csv_format()?;
@@ -69,7 +68,7 @@ impl<T: Table> TopicRoutes<T> {
 }
 
 /// Returns the columns that a mapping fills from the field at a path in the value.
-fn columns_of<T: Table>(mapping: &Mapping<T>, place: &FieldPath) -> impl Iterator<Item = usize> {
+fn columns_of(mapping: &Mapping, place: &FieldPath) -> impl Iterator<Item = usize> {
     let is_field = move |source: &ColumnSource| match (source, mapping.in_row(place), place) {
         (ColumnSource::Field(slot), Some([field]), _) => {
             mapping.slots[*slot] == *field || mapping.matcher.matches(field).contains(slot)
@@ -89,7 +88,7 @@ fn columns_of<T: Table>(mapping: &Mapping<T>, place: &FieldPath) -> impl Iterato
 }
 
 /// Returns whether a column stores `""` as a value.
-fn stores_blank<T: Table>(mapping: &Mapping<T>, column: usize, arena: &RecordArena) -> bool {
+fn stores_blank(mapping: &Mapping, column: usize, arena: &RecordArena) -> bool {
     let converter = &mapping.converters[column];
     let cell = converter.convert_csv(Value::Quoted("\"\""), arena);
     !cell.is_null() && converter.encode(&*mapping.table, column, &cell, arena, &mut Vec::new()).is_ok()

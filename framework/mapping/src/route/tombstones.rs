@@ -17,7 +17,6 @@ use crate::decode::error::RecordError;
 use crate::dialect::types::{ColumnType, KEY_LENGTH};
 use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::map::source::ColumnSource;
-use crate::table::column::Table;
 
 /// Returns the message for a lone tombstone that cannot be applied because of `obstacle`.
 pub(crate) fn describe_lone_tombstone(obstacle: &str) -> String {
@@ -28,7 +27,7 @@ pub(crate) fn describe_lone_tombstone(obstacle: &str) -> String {
     )
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns whether the mapping ignores tombstones, but would miss a delete if it ignored a lone one.
     pub(super) fn needs_lone_tombstones(&self) -> bool {
         self.applies_delete_events()
@@ -39,14 +38,14 @@ impl<T: Table> Mapping<T> {
     }
 }
 
-impl<'b, T: Table> RoutedValue<'_, 'b, T> {
+impl<'b> RoutedValue<'_, 'b> {
     /// Returns the step that a tombstone takes in a mapping which would otherwise ignore it.
     #[inline]
     pub(super) fn step_of_lone_tombstone<'s>(
         &'s self,
         section: usize,
-        mapping: &'s Mapping<T>,
-    ) -> Option<RowStep<'s, 'b, T>> {
+        mapping: &'s Mapping,
+    ) -> Option<RowStep<'s, 'b>> {
         let Inference::LoneTombstone { may_be_bad } = self.inference else { return None };
         let (_, is_filtered) =
             self.topic.lone_tombstone_takers.iter().find(|(taker, _)| *taker == section)?;
@@ -94,7 +93,7 @@ impl<'b, T: Table> RoutedValue<'_, 'b, T> {
 
 /// Returns the indices of the mappings that need lone tombstones. Each comes with whether the value of a
 /// delete event decides if the mapping takes it.
-pub(super) fn lone_tombstone_takers<T: Table>(sections: &[TableRoute<T>]) -> Vec<(usize, bool)> {
+pub(super) fn lone_tombstone_takers(sections: &[TableRoute]) -> Vec<(usize, bool)> {
     let mut takers = Vec::new();
     let mut follows_filtering_skip = false;
 
@@ -114,7 +113,7 @@ pub(super) fn lone_tombstone_takers<T: Table>(sections: &[TableRoute<T>]) -> Vec
 
 /// Returns whether a tombstone deletes a row of this mapping. Fails if the mapping does not accept
 /// tombstones.
-pub(super) fn deletes_by_tombstone<T: Table>(mapping: &Mapping<T>) -> Result<bool, RecordError> {
+pub(super) fn deletes_by_tombstone(mapping: &Mapping) -> Result<bool, RecordError> {
     match mapping.tombstones {
         TombstonePolicy::Bad => Err(unexpected_tombstone(mapping)),
         TombstonePolicy::Delete => {
@@ -125,7 +124,7 @@ pub(super) fn deletes_by_tombstone<T: Table>(mapping: &Mapping<T>) -> Result<boo
 }
 
 #[cold]
-fn unexpected_tombstone<T: Table>(mapping: &Mapping<T>) -> RecordError {
+fn unexpected_tombstone(mapping: &Mapping) -> RecordError {
     if mapping.section.soft.is_some() {
         return RecordError::new(Reason::Tombstone, mapping.tombstone_cannot_mark_row());
     }
@@ -139,7 +138,7 @@ fn unexpected_tombstone<T: Table>(mapping: &Mapping<T>) -> RecordError {
 }
 
 /// Returns how the tombstones of a mapping could delete rows.
-fn advice_for_deletes<T: Table>(mapping: &Mapping<T>) -> Option<String> {
+fn advice_for_deletes(mapping: &Mapping) -> Option<String> {
     if mapping.mode.folds() || mapping.replaces() {
         let target = if mapping.is_selection() { "what its key has stored" } else { "the row with its key" };
         return Some(format!(". If it should delete {target}, set delete = \"tombstone\""));

@@ -31,36 +31,26 @@ use crate::decode::text::{TextDecoder, TextFormat};
 use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
 use crate::map::projection::Projection;
 use crate::map::source::ColumnSource;
-use crate::table::column::Table;
 
 /// A table mapping that has been compiled against its table.
-#[derive(Debug)]
-pub(crate) enum TableRoute<T> {
+#[derive(Clone, Debug)]
+pub(crate) enum TableRoute {
     /// Writes the records that match the mapping's condition.
-    Write(Arc<Mapping<T>>),
+    Write(Arc<Mapping>),
     /// `mode = "skip"`. The records that match the condition do not reach any later mapping.
     Skip(RecordFilter),
 }
 
-impl<T> From<Mapping<T>> for TableRoute<T> {
-    fn from(mapping: Mapping<T>) -> Self {
+impl From<Mapping> for TableRoute {
+    fn from(mapping: Mapping) -> Self {
         Self::Write(Arc::new(mapping))
     }
 }
 
-impl<T> Clone for TableRoute<T> {
-    fn clone(&self) -> Self {
-        match self {
-            Self::Write(mapping) => Self::Write(Arc::clone(mapping)),
-            Self::Skip(when) => Self::Skip(when.clone()),
-        }
-    }
-}
-
-impl<T> TableRoute<T> {
+impl TableRoute {
     /// Returns the mapping, unless it skips records.
     #[inline]
-    pub(crate) fn mapping(&self) -> Option<&Mapping<T>> {
+    pub(crate) fn mapping(&self) -> Option<&Mapping> {
         match self {
             Self::Write(mapping) => Some(mapping),
             Self::Skip(_) => None,
@@ -68,7 +58,7 @@ impl<T> TableRoute<T> {
     }
 
     /// Returns the mapping if it is new. One that was taken over from earlier routes needs no change.
-    pub(super) fn new_mapping(&mut self) -> Option<&mut Mapping<T>> {
+    pub(super) fn new_mapping(&mut self) -> Option<&mut Mapping> {
         match self {
             Self::Write(mapping) => Arc::get_mut(mapping),
             Self::Skip(_) => None,
@@ -117,8 +107,8 @@ impl<T> TableRoute<T> {
 
 /// The table mappings of one topic, in the order of the configuration.
 #[derive(Debug)]
-pub(crate) struct TopicRoutes<T> {
-    pub(crate) sections: Vec<TableRoute<T>>,
+pub(crate) struct TopicRoutes {
+    pub(crate) sections: Vec<TableRoute>,
     /// The indices of the sections that the configuration lists, as opposed to the tables of their patterns.
     pub(crate) configured: Vec<usize>,
     pub(crate) patterns: Vec<PatternRoutes>,
@@ -135,8 +125,8 @@ pub(crate) struct TopicRoutes<T> {
     pub(super) filtered_copies: Vec<usize>,
 }
 
-impl<T: Table> TopicRoutes<T> {
-    pub(crate) fn new(sections: Vec<TableRoute<T>>, targets: Vec<usize>) -> Self {
+impl TopicRoutes {
+    pub(crate) fn new(sections: Vec<TableRoute>, targets: Vec<usize>) -> Self {
         let is_configured =
             |index: &usize| sections[*index].mapping().is_none_or(|one| one.section.named_table().is_none());
         let mut topic = Self {
@@ -151,12 +141,12 @@ impl<T: Table> TopicRoutes<T> {
         };
         topic.find_columns_of_marks();
 
-        let reads_parts = |mapping: &Mapping<T>| {
+        let reads_parts = |mapping: &Mapping| {
             mapping.section.rows.is_some()
                 || mapping.outer_projection != Projection::default()
                 || (!mapping.projections.is_empty() && !mapping.checks_nested_fields)
         };
-        let may_object = |mapping: &Mapping<T>| {
+        let may_object = |mapping: &Mapping| {
             mapping.unknown != UnknownFieldPolicy::Ignore || (mapping.is_selection() && !mapping.is_parent())
         };
         topic.may_leave_fields = topic.mappings().any(may_object)
@@ -165,7 +155,7 @@ impl<T: Table> TopicRoutes<T> {
                 || topic.filters().any(RecordFilter::reads_value)
                 || topic.mappings().any(reads_parts));
 
-        let is_alone = |mapping: &Mapping<T>| match mapping.is_parent() {
+        let is_alone = |mapping: &Mapping| match mapping.is_parent() {
             true => topic.mappings().nth(1).is_none() && !topic.filters().any(RecordFilter::reads_value),
             false => topic.mappings().filter(|other| other.has_same_rows(mapping)).nth(1).is_none(),
         };
@@ -182,7 +172,7 @@ impl<T: Table> TopicRoutes<T> {
     }
 
     /// Returns the mappings that write.
-    pub(crate) fn mappings(&self) -> impl Iterator<Item = &Mapping<T>> {
+    pub(crate) fn mappings(&self) -> impl Iterator<Item = &Mapping> {
         self.sections.iter().filter_map(TableRoute::mapping)
     }
 
@@ -191,12 +181,12 @@ impl<T: Table> TopicRoutes<T> {
     pub(crate) fn among<'t>(
         &'t self,
         indices: &[usize],
-    ) -> impl Iterator<Item = (usize, &'t TableRoute<T>)> + Clone {
+    ) -> impl Iterator<Item = (usize, &'t TableRoute)> + Clone {
         indices.iter().map(|index| (*index, &self.sections[*index]))
     }
 
     /// Returns the mappings that write, with only the stand-in for each pattern.
-    pub(crate) fn configured_mappings(&self) -> impl Iterator<Item = &Mapping<T>> {
+    pub(crate) fn configured_mappings(&self) -> impl Iterator<Item = &Mapping> {
         self.among(&self.configured).filter_map(|(_, route)| route.mapping())
     }
 
@@ -336,7 +326,7 @@ impl<T: Table> TopicRoutes<T> {
             typed_marks: &[],
         };
         // A condition that cannot be evaluated does not rule its mapping out.
-        let may_match = |section: &&TableRoute<T>| section.when().fits(input) != Ok(false);
+        let may_match = |section: &&TableRoute| section.when().fits(input) != Ok(false);
 
         // Skip the record only if the first mapping that may match is a skip, and its condition certainly
         // holds without the value.
@@ -397,7 +387,7 @@ impl<T: Table> TopicRoutes<T> {
 
 /// Returns whether a mapping uses a record's value as anything other than its bytes: a condition tests it, a
 /// column stores the row as a document, or a column that is not binary stores the whole value.
-fn needs_value_as_text<T: Table>(mapping: &Mapping<T>) -> bool {
+fn needs_value_as_text(mapping: &Mapping) -> bool {
     let whole_value = ColumnSource::Value(Vec::new());
     let stores_value_as_text = |(column, source): (usize, &Option<ColumnSource>)| {
         !mapping.takes_bytes(column)

@@ -7,9 +7,8 @@ use oncesink_engine::BadRecord;
 use super::doubt::Doubt;
 use super::step::{RoutedValue, RowStep};
 use crate::row::RowBuilder;
-use crate::table::column::Table;
 
-impl<T: Table> RoutedValue<'_, '_, T> {
+impl RoutedValue<'_, '_> {
     /// Returns the decision that each mapping needs before it can take a step, as for a tombstone. Routing
     /// itself ends at the first one.
     pub(crate) fn undecided_mappings(&self) -> Vec<BadRecord> {
@@ -25,7 +24,7 @@ impl<T: Table> RoutedValue<'_, '_, T> {
     }
 }
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Returns the key of this step's row, or `None` if its columns do not accept it.
     pub(super) fn converted_key(&self) -> Option<Vec<u8>> {
         RowBuilder::new(self.mapping, self.input.arena).build_key(self)

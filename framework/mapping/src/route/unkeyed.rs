@@ -4,14 +4,13 @@ use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::RowLocation;
 use crate::map::unkeyed::PLACEHOLDERS;
 use crate::route::step::{RowAction, RowStep, StepKind};
-use crate::table::column::Table;
 
 /// The message for an event that has not found its row, while another row may be that of its source row.
 pub(crate) const MOVED_KEY: &str = "no row has both the key and the record key of this event, but another row \
     has one of them. If each record key has one source row, set moved_rows = \"remove\", which deletes its other \
     rows. If the key holds versions or tenants, set moved_rows = \"keep\"";
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Returns the delete that must precede this step, if the step is an update that changes a key column.
     #[inline]
     pub(crate) fn delete_of_old_key(&self) -> Option<Self> {

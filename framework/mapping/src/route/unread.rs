@@ -32,9 +32,8 @@ use crate::decode::object::FieldValue;
 use crate::map::mapping::Mapping;
 use crate::map::projection::{Coverage, Projection};
 use crate::map::row_fields::PartlyReadField;
-use crate::table::column::Table;
 
-impl<'b, T: Table> RowStep<'_, 'b, T> {
+impl<'b> RowStep<'_, 'b> {
     /// Searches these fields of the step's row. The first step of a value also searches around the rows.
     /// Fails if an explicit `unknown_fields = "error"` rejects an unread field, and otherwise notes a doubt.
     #[inline]
@@ -75,20 +74,20 @@ impl<'b, T: Table> RowStep<'_, 'b, T> {
 }
 
 /// Searches a row, or the value around the rows. It enters only the objects that are partly read.
-struct Search<'s, 'b, T> {
-    step: &'s RowStep<'s, 'b, T>,
+struct Search<'s, 'b> {
+    step: &'s RowStep<'s, 'b>,
     value: &'s Document<'b>,
     /// This is false for the value around the rows.
     is_in_row: bool,
     /// The path of the current field.
     path: Vec<Cow<'b, str>>,
-    facts: OnceCell<ValueFacts<'s, T>>,
+    facts: OnceCell<ValueFacts<'s>>,
     found: UnreadFields,
 }
 
-impl<'s, 'b, T: Table> Search<'s, 'b, T> {
+impl<'s, 'b> Search<'s, 'b> {
     #[inline]
-    fn new(step: &'s RowStep<'s, 'b, T>, value: &'s Document<'b>, is_in_row: bool) -> Self {
+    fn new(step: &'s RowStep<'s, 'b>, value: &'s Document<'b>, is_in_row: bool) -> Self {
         Self {
             step,
             value,
@@ -188,7 +187,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
         }
     }
 
-    fn coverage_by(&self, mapping: &Mapping<T>, path: &[Cow<'b, str>]) -> Coverage {
+    fn coverage_by(&self, mapping: &Mapping, path: &[Cow<'b, str>]) -> Coverage {
         let has_this_row = self.is_in_row && mapping.has_same_rows(self.step.mapping);
         let in_row = if has_this_row { mapping.coverage_in_row(path) } else { Coverage::None };
         if in_row == Coverage::All || !self.begins_at_value() {
@@ -201,7 +200,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
 
     /// Returns whether a path selects an element of the current field, and so leaves the others out on purpose.
     fn has_selected_element(&self) -> bool {
-        let is_selected_by = |(_, mapping): (usize, &Mapping<T>)| {
+        let is_selected_by = |(_, mapping): (usize, &Mapping)| {
             let has_this_row = self.is_in_row && mapping.has_same_rows(self.step.mapping);
             let slot = mapping.slot_for(&self.path[0]).filter(|_| has_this_row);
             let mut in_row = mapping.projections.iter().filter(|(other, _)| Some(*other) == slot);
@@ -237,7 +236,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
 
     /// Returns the mappings whose row is searched. The value around the rows belongs to those that have rows
     /// in it, or to all if none has.
-    fn owners(&self) -> impl Iterator<Item = (usize, &'s Mapping<T>)> {
+    fn owners(&self) -> impl Iterator<Item = (usize, &'s Mapping)> {
         let input = self.step.input;
         input.mappings().skip(input.delete_count).filter(move |(_, mapping)| match self.is_in_row {
             true => mapping.has_same_rows(self.step.mapping),

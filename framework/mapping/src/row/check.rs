@@ -16,13 +16,12 @@ use crate::map::projection::UnmappedFieldPart;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::row::append_key;
-use crate::table::column::Table;
 use crate::value::Value;
 
 impl<'b> RowBuilder<'b> {
     /// Checks the current row, and sets `omitted_required`. For a delete, only the key is checked.
     #[inline]
-    pub(super) fn check<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
+    pub(super) fn check(&mut self, step: &RowStep<'_, 'b>) -> RecordResult {
         let mapping = step.mapping;
         let record = step.input.record;
         let is_write = step.action == RowAction::Write;
@@ -74,7 +73,7 @@ impl<'b> RowBuilder<'b> {
     /// Returns how key columns can be filled from the value instead of the record's key. The advice is empty
     /// if the value has no field for the `missing` column, or for any of them.
     #[cold]
-    pub(super) fn key_advice<T: Table>(&self, mapping: &Mapping<T>, missing: Option<usize>) -> String {
+    pub(super) fn key_advice(&self, mapping: &Mapping, missing: Option<usize>) -> String {
         let mut in_value = mapping.key_fields_in_value.clone();
         in_value.retain(|(column, slot)| {
             mapping.takes_key_by_default(*column) && self.fields.values[*slot].is_some()
@@ -92,7 +91,7 @@ impl<'b> RowBuilder<'b> {
         )
     }
 
-    fn check_unmapped<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> RecordResult {
+    fn check_unmapped(&self, step: &RowStep<'_, 'b>) -> RecordResult {
         match self.unknown_fields_error(step) {
             Some(bad) => Err(Box::new(bad)),
             None if step.mapping.unknown == UnknownFieldPolicy::Ignore => self.check_ignored(step),
@@ -101,7 +100,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns the error for fields without a column, unless the configuration allows them.
-    fn unknown_fields_error<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Option<BadRecord> {
+    fn unknown_fields_error(&self, step: &RowStep<'_, 'b>) -> Option<BadRecord> {
         let mapping = step.mapping;
         let unmapped = &self.fields.unmapped;
         let is_error = match mapping.unknown {
@@ -125,7 +124,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Rejects a field that would be ignored although it differs from an unfilled column only by case.
-    fn check_ignored<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> RecordResult {
+    fn check_ignored(&self, step: &RowStep<'_, 'b>) -> RecordResult {
         let mapping = step.mapping;
         let values = &self.fields.values;
         if !mapping.matcher.is_exact() || values.iter().all(Option::is_some) {
@@ -150,9 +149,9 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns the error if a new row leaves out a required column, or if a row sets a NOT NULL column to
     /// null.
-    fn null_or_missing_error<T: Table>(
+    fn null_or_missing_error(
         &self,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         record: &Record<'_>,
         index: usize,
     ) -> Option<BadRecord> {
@@ -181,9 +180,9 @@ impl<'b> RowBuilder<'b> {
 
     /// Rejects a row in which a field has the name of a key column, but another value than the record's key.
     #[inline]
-    fn check_key_field_in_value<T: Table>(
+    fn check_key_field_in_value(
         &mut self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         column: usize,
         slot: usize,
     ) -> RecordResult {
@@ -217,9 +216,9 @@ impl<'b> RowBuilder<'b> {
     /// Adds the errors in all other fields of the current row to one that was found, so that the user can fix
     /// them together.
     #[cold]
-    pub(crate) fn with_other_errors<T: Table>(
+    pub(crate) fn with_other_errors(
         &self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         mut found: Box<BadRecord>,
     ) -> Box<BadRecord> {
         if !concerns_one_field(found.reason) {
@@ -242,7 +241,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns the error of each field of the current row. A delete needs only its key.
-    pub(super) fn field_errors<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Vec<BadRecord> {
+    pub(super) fn field_errors(&self, step: &RowStep<'_, 'b>) -> Vec<BadRecord> {
         let (mapping, record) = (step.mapping, step.input.record);
         let mut errors = Vec::new();
 
@@ -263,7 +262,7 @@ impl<'b> RowBuilder<'b> {
 
 /// Returns the error for a key column whose field in the value differs from the record key.
 #[cold]
-fn differing_key_error<T: Table>(step: &RowStep<'_, '_, T>, column: usize, field: &str) -> BadRecord {
+fn differing_key_error(step: &RowStep<'_, '_>, column: usize, field: &str) -> BadRecord {
     let mapping = step.mapping;
     let key = step.input.key.as_ref().ok().and_then(|key| key.as_object());
     let member = key.and_then(|key| mapping.member_for_key(column, key.names().ok()?).ok()?);
@@ -275,12 +274,7 @@ fn differing_key_error<T: Table>(step: &RowStep<'_, '_, T>, column: usize, field
 }
 
 #[cold]
-fn missing_key_error<T: Table>(
-    mapping: &Mapping<T>,
-    record: &Record<'_>,
-    column: usize,
-    is_null: bool,
-) -> BadRecord {
+fn missing_key_error(mapping: &Mapping, record: &Record<'_>, column: usize, is_null: bool) -> BadRecord {
     let (reason, why) = if is_null {
         (Reason::NullInKey, "a key cannot be null".to_owned())
     } else if record.key().is_none() && mapping.reads_key {

@@ -13,7 +13,6 @@ use crate::decode::object::FieldValue;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::UnmappedFieldPart;
 use crate::route::step::RowStep;
-use crate::table::column::Table;
 use crate::value::Value;
 
 /// The number 0 as its text, its unscaled value and its scale.
@@ -23,10 +22,7 @@ impl<'b> RowBuilder<'b> {
     /// Fills the cells that no field has filled, and collects the unmapped fields. Fails if a value that
     /// Debezium has left out would be lost.
     #[inline]
-    pub(super) fn complete_written_row<T: Table>(
-        &mut self,
-        step: &RowStep<'_, 'b, T>,
-    ) -> Result<(), RecordError> {
+    pub(super) fn complete_written_row(&mut self, step: &RowStep<'_, 'b>) -> Result<(), RecordError> {
         let mapping = step.mapping;
         self.check_unavailable_values(step)?;
 
@@ -46,7 +42,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Cuts the excluded fields out of the cells. For a list of field paths, that has happened already.
     #[inline]
-    pub(super) fn cut_excluded_fields<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn cut_excluded_fields(&mut self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         mapping.twofold_entries.iter().for_each(|entry| step.note_twofold_exclusion(entry));
 
@@ -61,7 +57,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Sets the missing amount for a sum column to zero, and a missing optional column to null.
     #[inline]
-    fn fill_missing_cells<T: Table>(&mut self, mapping: &Mapping<T>) {
+    fn fill_missing_cells(&mut self, mapping: &Mapping) {
         for column in &mapping.merge.sums {
             if matches!(self.cells[*column], None | Some(Value::Null)) {
                 self.cells[*column] = Some(ZERO);
@@ -79,7 +75,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Removes from the unmapped fields those that something else uses, such as another table mapping, and
     /// the excluded ones. Then appends the unmapped outer fields.
-    fn collect_unmapped<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
+    fn collect_unmapped(&mut self, step: &RowStep<'_, 'b>) -> Result<(), RecordError> {
         self.fields.unmapped.retain(|(name, _)| !step.is_field_used_elsewhere(name));
         step.remove_excluded(Root::Row, &mut self.fields.unmapped)?;
         // `take_own_delete_mark` has judged this field, so it is not rejected as an unknown one.
@@ -118,7 +114,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Stores the unmapped fields as one JSON object, if `unknown_fields` names a column for them.
-    fn store_unmapped<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
+    fn store_unmapped(&mut self, step: &RowStep<'_, 'b>) -> Result<(), RecordError> {
         let mapping = step.mapping;
         let UnknownFieldPolicy::Column(column) = mapping.unknown else { return Ok(()) };
         if self.fields.unmapped.is_empty() {
@@ -149,6 +145,6 @@ impl<'b> RowBuilder<'b> {
 
 /// Returns whether a mapping has outer fields, and `unknown_fields` applies to them.
 #[inline]
-fn checks_outer_fields<T: Table>(mapping: &Mapping<T>) -> bool {
+fn checks_outer_fields(mapping: &Mapping) -> bool {
     mapping.checks_nested_fields && mapping.section.rows.is_some()
 }

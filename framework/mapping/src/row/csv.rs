@@ -5,20 +5,19 @@ use super::RowBuilder;
 use crate::decode::csv::CsvFormat;
 use crate::decode::json;
 use crate::map::mapping::Mapping;
-use crate::table::column::Table;
 use crate::value::{self, Value};
 
 impl<'b> RowBuilder<'b> {
     /// Returns the format of the current row if it is a line of CSV. A record with a schema is not CSV.
     #[inline]
-    pub(super) fn csv_format<'m, T>(&self, mapping: &'m Mapping<T>) -> Option<&'m CsvFormat> {
+    pub(super) fn csv_format<'m>(&self, mapping: &'m Mapping) -> Option<&'m CsvFormat> {
         mapping.section.text.as_ref().filter(|_| self.schema.is_none())?.csv()
     }
 
     /// Returns the cell for a CSV value, which is a string or null.
-    pub(super) fn csv_cell<T: Table>(
+    pub(super) fn csv_cell(
         &self,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         csv: &CsvFormat,
         column: usize,
         value: Value<'b>,

@@ -9,7 +9,7 @@ use crate::map::mapping::Mapping;
 use crate::route::step::{RecordResult, RowStep};
 use crate::row::append_key;
 use crate::row::groups::{RowGroups, RowPosition};
-use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::column::AcceptedValueKind;
 use crate::value::Value;
 
 impl<'b> RowBuilder<'b> {
@@ -17,9 +17,9 @@ impl<'b> RowBuilder<'b> {
     // Inside its large caller, the compiler takes the encoders for cold code and does not inline their
     // appends.
     #[inline(never)]
-    pub(crate) fn encode<T: Table>(
+    pub(crate) fn encode(
         &self,
-        step: &RowStep<'_, '_, T>,
+        step: &RowStep<'_, '_>,
         groups: &mut RowGroups,
     ) -> Result<RowPosition, Box<BadRecord>> {
         let mapping = step.mapping;
@@ -48,9 +48,9 @@ impl<'b> RowBuilder<'b> {
 
     /// Appends a value for a column in the connector's encoding. A null appends nothing.
     #[inline(always)]
-    pub(crate) fn encode_value<T: Table>(
+    pub(crate) fn encode_value(
         &self,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         record: &Record<'_>,
         column: usize,
         value: &Value<'b>,
@@ -66,9 +66,9 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns the encoded cell of a column, or `None` if it is null or absent.
-    pub(crate) fn encoded<T: Table>(
+    pub(crate) fn encoded(
         &self,
-        step: &RowStep<'_, '_, T>,
+        step: &RowStep<'_, '_>,
         column: usize,
     ) -> Result<Option<Vec<u8>>, Box<BadRecord>> {
         let cell = self.cells[column].as_ref().filter(|cell| !cell.is_null());
@@ -76,9 +76,9 @@ impl<'b> RowBuilder<'b> {
     }
 
     #[inline(never)]
-    pub(super) fn encode_to_vec<T: Table>(
+    pub(super) fn encode_to_vec(
         &self,
-        step: &RowStep<'_, '_, T>,
+        step: &RowStep<'_, '_>,
         column: usize,
         value: &Value<'b>,
     ) -> Result<Vec<u8>, Box<BadRecord>> {
@@ -88,7 +88,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns the key of the current row in the form in which keys are compared.
-    pub(crate) fn key<T: Table>(&self, step: &RowStep<'_, '_, T>) -> Result<Vec<u8>, Box<BadRecord>> {
+    pub(crate) fn key(&self, step: &RowStep<'_, '_>) -> Result<Vec<u8>, Box<BadRecord>> {
         let mut key = Vec::new();
         for column in &step.mapping.key {
             append_key(
@@ -104,8 +104,8 @@ impl<'b> RowBuilder<'b> {
 
 /// Rejects a value for a column of an unsupported type, and a non-finite amount for a sum.
 #[inline(never)]
-fn check_is_writable<T: Table>(
-    mapping: &Mapping<T>,
+fn check_is_writable(
+    mapping: &Mapping,
     record: &Record<'_>,
     index: usize,
     value: &Value<'_>,

@@ -17,7 +17,7 @@ use crate::dialect::capability::Class;
 use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
-use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::column::AcceptedValueKind;
 use crate::value::{self, Decimal, EpochUnit, Value, ValueInterpretation, unscaled};
 
 /// A converted value, or `None` if the record does not have it.
@@ -26,9 +26,9 @@ type FoundValue<'b> = Result<Option<Value<'b>>, RecordError>;
 impl<'b> RowBuilder<'b> {
     /// Returns the cell for a column that takes a top-level field of the row.
     #[inline(always)]
-    pub(super) fn field_cell<T: Table>(
+    pub(super) fn field_cell(
         &mut self,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         column: usize,
         slot: usize,
         context: ConversionContext<'_, 'b>,
@@ -51,9 +51,9 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns the cell for a column with any kind of source.
-    pub(super) fn find_cell<T: Table>(
+    pub(super) fn find_cell(
         &mut self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         column: usize,
         source: &ColumnSource,
     ) -> FoundValue<'b> {
@@ -120,9 +120,9 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns the cell for a column that takes a path in the value that surrounds the row.
     #[inline]
-    fn value_cell<T: Table>(
+    fn value_cell(
         &mut self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         column: usize,
         path: &[String],
         context: ConversionContext<'_, 'b>,
@@ -162,9 +162,9 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns the cell for a column that takes the whole key. A binary column has another source.
-    fn whole_key_cell<T: Table>(
+    fn whole_key_cell(
         &self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         column: usize,
         context: ConversionContext<'_, 'b>,
     ) -> FoundValue<'b> {
@@ -189,9 +189,9 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns the cell for a key column that takes the field of its name in the key, or a scalar key.
     #[inline]
-    fn key_column_cell<T: Table>(
+    fn key_column_cell(
         &self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         column: usize,
         alone: bool,
         context: ConversionContext<'_, 'b>,
@@ -235,11 +235,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns the cell for the column of a soft delete, which says whether or when the row was deleted.
     #[inline]
-    fn delete_mark_cell<T: Table>(
-        &self,
-        step: &RowStep<'_, 'b, T>,
-        column: usize,
-    ) -> Result<Value<'b>, RecordError> {
+    fn delete_mark_cell(&self, step: &RowStep<'_, 'b>, column: usize) -> Result<Value<'b>, RecordError> {
         let mapping = step.mapping;
         let record = step.input.record;
         let takes = mapping.table.columns()[column].takes;
@@ -258,9 +254,9 @@ impl<'b> RowBuilder<'b> {
 
     /// Converts a key or a header, which has no type. A binary column takes the bytes, and any other column
     /// takes them as a string. If the option `times` is set, a time column takes digits as a count.
-    fn convert_bytes<T: Table>(
+    fn convert_bytes(
         &self,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         column: usize,
         bytes: &'b [u8],
     ) -> Result<Value<'b>, RecordError> {
@@ -285,12 +281,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns the record's timestamp, which Kafka always counts in milliseconds.
-    fn timestamp<T: Table>(
-        &self,
-        mapping: &Mapping<T>,
-        column: usize,
-        record: &Record<'_>,
-    ) -> Option<Value<'b>> {
+    fn timestamp(&self, mapping: &Mapping, column: usize, record: &Record<'_>) -> Option<Value<'b>> {
         let is_time = mapping.table.columns()[column].takes == AcceptedValueKind::Time;
         let reading = mapping.converters[column]
             .form
@@ -305,9 +296,9 @@ impl<'b> RowBuilder<'b> {
 
     /// Joins several values into one text. The result is null if a part is null or empty, and missing if a
     /// part is missing.
-    fn joined_cell<T: Table>(
+    fn joined_cell(
         &mut self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         column: usize,
         parts: &[ColumnSource],
         separator: &str,
@@ -332,7 +323,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns whether the column of the option `delete` marks the row of this step.
-    pub(super) fn is_deleted<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> Result<bool, RecordError> {
+    pub(super) fn is_deleted(&self, step: &RowStep<'_, 'b>) -> Result<bool, RecordError> {
         let events = step.mapping.section.events;
         let mark = step.mapping.delete_marker_slot.and_then(|slot| self.fields.values[slot]);
         match mark.map(|field| self.arena.json(field.value)) {
@@ -347,9 +338,9 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns the value of the first source that the record has. `coalesce` decides whether a null counts if
     /// a later source has a value.
-    fn first_found_cell<T: Table>(
+    fn first_found_cell(
         &mut self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         column: usize,
         sources: &[ColumnSource],
         coalesce: Option<bool>,
@@ -380,9 +371,9 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns the cell for one of a column's alternative field paths.
-    fn cached_cell<T: Table>(
+    fn cached_cell(
         &mut self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         column: usize,
         path_index: usize,
         source: &ColumnSource,
@@ -403,10 +394,10 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns a field unless it is the placeholder for an omitted value, which makes the row partial.
-    fn unless_placeholder<T: Table>(
+    fn unless_placeholder(
         &mut self,
         field: Option<FieldValue<'b>>,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         column: usize,
     ) -> Option<FieldValue<'b>> {
         if mapping.is_omission_placeholder(&field?.value, self.arena) {

@@ -5,11 +5,10 @@ use oncesink_engine::internal::Decision;
 use super::RowBuilder;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
-use crate::table::column::Table;
 
 impl<'b> RowBuilder<'b> {
     #[inline]
-    pub(super) fn note_contradicted_guesses<T: Table>(&self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn note_contradicted_guesses(&self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         for &column in &mapping.guessed_columns {
             if let Some(loss) =
@@ -25,7 +24,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns whether a schema declares the value that fills a column.
     #[cold]
-    fn has_schema<T: Table>(&self, step: &RowStep<'_, 'b, T>, column: usize) -> bool {
+    fn has_schema(&self, step: &RowStep<'_, 'b>, column: usize) -> bool {
         let mut sources = step.mapping.sources[column].iter().flat_map(ColumnSource::each);
         let schema = sources.find_map(|source| match source {
             ColumnSource::Key(path) => Some(step.input.key.as_ref().ok()?.at(path)?.schema),

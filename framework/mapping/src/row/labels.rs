@@ -8,7 +8,6 @@ use super::RowBuilder;
 use crate::decode::json;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
-use crate::table::column::Table;
 use crate::value;
 
 /// The field of an event that has the type of each column.
@@ -17,7 +16,7 @@ const TYPES: &str = "mysqlType";
 const MOVED: &str = "an entry of labels has another position in the mysqlType of this event, so the event \
     would get a wrong label. Set labels to the order that the event declares";
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Returns the MySQL type that an event from Canal gives for the field of a column, in lower case.
     pub(crate) fn source_type(&self, column: usize) -> Option<String> {
         let Some(ColumnSource::Field(slot)) = &self.mapping.sources[column] else { return None };
@@ -31,7 +30,7 @@ impl<T: Table> RowStep<'_, '_, T> {
 impl<'b> RowBuilder<'b> {
     /// Notes a doubt if the event of a step contradicts the labels of a column that the step uses.
     #[inline]
-    pub(super) fn note_moved_labels<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn note_moved_labels(&mut self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         if mapping.labelled_columns.is_empty() {
             return;

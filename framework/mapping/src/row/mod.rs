@@ -135,7 +135,7 @@ pub(crate) struct RowBuilder<'b> {
 
 /// Appends one column to a key, in a form in which two keys are equal exactly when the database considers
 /// them equal.
-pub(crate) fn append_key<T: Table>(table: &T, column: usize, encoded: &[u8], key: &mut Vec<u8>) {
+pub(crate) fn append_key(table: &dyn Table, column: usize, encoded: &[u8], key: &mut Vec<u8>) {
     let start = key.len();
     key.extend_from_slice(&[0; 4]);
     table.key_form(column, encoded, key);
@@ -146,7 +146,7 @@ pub(crate) fn append_key<T: Table>(table: &T, column: usize, encoded: &[u8], key
 }
 
 impl<'b> RowBuilder<'b> {
-    pub(crate) fn new<T: Table>(mapping: &Mapping<T>, arena: &'b RecordArena) -> Self {
+    pub(crate) fn new(mapping: &Mapping, arena: &'b RecordArena) -> Self {
         Self {
             arena,
             accepts_unknown_fields: false,
@@ -173,7 +173,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Fills the cells for a step, and checks everything that can be checked before they are encoded.
     #[inline]
-    pub(crate) fn build<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
+    pub(crate) fn build(&mut self, step: &RowStep<'_, 'b>) -> RecordResult {
         if step.action == RowAction::Truncate {
             self.cells.fill(None);
             self.record_key.clear();
@@ -204,7 +204,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Reads the fields of a step's row, turns them into cells, and notes the doubts about those.
     #[inline(always)]
-    fn fill<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
+    fn fill(&mut self, step: &RowStep<'_, 'b>) -> RecordResult {
         let mapping = step.mapping;
         let is_write = step.action == RowAction::Write;
         let reject = |error| Box::new(mapping.reject(step.input.record, error, None));
@@ -245,7 +245,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns the converted key of a step without checking its row, or `None` if it cannot be converted. Text
     /// stays as it is spelled, whatever its collation is.
-    pub(crate) fn build_key<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Option<Vec<u8>> {
+    pub(crate) fn build_key(&mut self, step: &RowStep<'_, 'b>) -> Option<Vec<u8>> {
         self.read_fields(step).ok()?;
         self.fill_cells(step).ok()?;
         if step.mapping.section.removes_null_characters {
@@ -266,7 +266,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Finds and converts the value of each column that has a source.
     #[inline]
-    fn fill_cells<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
+    fn fill_cells(&mut self, step: &RowStep<'_, 'b>) -> RecordResult {
         let mapping = step.mapping;
         let is_write = step.action == RowAction::Write;
         let context = self.conversion_context(step);
@@ -328,7 +328,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns the context for converting the row's fields, which says whether Debezium's encodings apply.
     #[inline]
-    fn conversion_context<'s, T: Table>(&self, step: &RowStep<'s, 'b, T>) -> ConversionContext<'s, 'b> {
+    fn conversion_context<'s>(&self, step: &RowStep<'s, 'b>) -> ConversionContext<'s, 'b> {
         let producer = if step.mapping.section.is_debezium {
             ValueProducerKind::Debezium(step.input.value)
         } else {
@@ -345,7 +345,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns the fields of a written row that have no column.
     #[inline]
-    pub(crate) fn unknown_fields<T: Table>(&self, step: &RowStep<'_, 'b, T>) -> UnknownRowFields<'_, 'b> {
+    pub(crate) fn unknown_fields(&self, step: &RowStep<'_, 'b>) -> UnknownRowFields<'_, 'b> {
         let ignorable = self.fields.ignorable().filter(|_| !read::is_stored_whole(step));
         UnknownRowFields { collected: &self.fields.unmapped, ignorable }
     }
@@ -358,12 +358,12 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns a cell in its JSON form, for code that does not handle typed values. A cell without such a
     /// form, such as null or raw bytes, stays as it is.
-    pub(crate) fn untyped_cell<T: Table>(&self, mapping: &Mapping<T>, column: usize) -> Option<Value<'b>> {
+    pub(crate) fn untyped_cell(&self, mapping: &Mapping, column: usize) -> Option<Value<'b>> {
         Some(mapping.converters[column].untyped(self.cells[column]?, self.arena))
     }
 
     /// Returns the JSON text of a cell, unless it is null or absent.
-    pub(crate) fn json_cell<T: Table>(&self, mapping: &Mapping<T>, column: usize) -> Option<&'b str> {
+    pub(crate) fn json_cell(&self, mapping: &Mapping, column: usize) -> Option<&'b str> {
         let (json, _read_options) =
             mapping.converters[column].json_and_form(self.cells[column]?, self.arena)?;
         Some(json)
@@ -372,10 +372,10 @@ impl<'b> RowBuilder<'b> {
 
 /// Returns whether the field in `slot` can become a cell as it is.
 #[inline(always)]
-fn can_copy<'b, T: Table>(
+fn can_copy<'b>(
     field: &FieldValue<'b>,
     slot: usize,
-    mapping: &Mapping<T>,
+    mapping: &Mapping,
     converter: &ColumnConverter,
     context: ConversionContext<'_, 'b>,
 ) -> bool {
@@ -387,14 +387,14 @@ fn can_copy<'b, T: Table>(
 
 /// Returns whether a written row changes the stored row with its key, as in the modes `upsert` and `update`.
 #[inline]
-fn updates_by_key<T: Table>(mapping: &Mapping<T>) -> bool {
+fn updates_by_key(mapping: &Mapping) -> bool {
     mapping.mode.folds()
 }
 
 /// Returns whether a delete uses a column: its key, its version, or the mark of a soft delete. The other
 /// columns are not converted, so an error in their fields does not matter.
 #[inline]
-fn is_needed_for_delete<T: Table>(mapping: &Mapping<T>, column: usize, source: &ColumnSource) -> bool {
+fn is_needed_for_delete(mapping: &Mapping, column: usize, source: &ColumnSource) -> bool {
     mapping.key.contains(&column)
         || mapping.merge.version == Some(column)
         || *source == ColumnSource::DeleteMark
@@ -402,7 +402,7 @@ fn is_needed_for_delete<T: Table>(mapping: &Mapping<T>, column: usize, source: &
 
 /// Turns the error in a column's value into a bad record that names the column.
 #[cold]
-fn reject_column<T: Table>(step: &RowStep<'_, '_, T>, column: usize, error: RecordError) -> Box<BadRecord> {
+fn reject_column(step: &RowStep<'_, '_>, column: usize, error: RecordError) -> Box<BadRecord> {
     let mapping = step.mapping;
     let name = &mapping.table.columns()[column].name;
     let error = error.with_prefix(format_args!("column {}.{name}: ", mapping.table.display()));

@@ -9,7 +9,6 @@ use super::RowBuilder;
 use crate::convert::narrowing::Narrowing;
 use crate::route::step::RowStep;
 use crate::row::append_key;
-use crate::table::column::Table;
 
 /// Columns with times, each with the nanoseconds that follow its last whole second.
 type Fractions = Vec<(usize, i64)>;
@@ -17,7 +16,7 @@ type Fractions = Vec<(usize, i64)>;
 impl<'b> RowBuilder<'b> {
     /// Notes a doubt about each narrowed cell, and sets `has_nanoseconds`.
     #[inline]
-    pub(super) fn note_narrowed_cells<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn note_narrowed_cells(&mut self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         self.has_nanoseconds = false;
 
@@ -37,9 +36,9 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns one of `keys_with_times` as the table stores it, and the fraction of a second of each time in
     /// it. Returns `None` if the row lacks a column of that key.
-    pub(crate) fn key_and_fractions<T: Table>(
+    pub(crate) fn key_and_fractions(
         &self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         columns: &[usize],
     ) -> Option<(Vec<u8>, Fractions)> {
         let mapping = step.mapping;

@@ -5,7 +5,6 @@
 use super::RowBuilder;
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
-use crate::table::column::Table;
 use crate::value::Value;
 
 /// The only way to write U+0000 in JSON.
@@ -14,7 +13,7 @@ const ESCAPE: &str = r"\u0000";
 impl RowBuilder<'_> {
     /// Removes U+0000 from the strings of the current row, including those in arrays and documents.
     #[inline(never)]
-    pub(super) fn remove_null_characters<T: Table>(&mut self, mapping: &Mapping<T>) {
+    pub(super) fn remove_null_characters(&mut self, mapping: &Mapping) {
         for (column, cell) in self.cells.iter_mut().enumerate() {
             if mapping.key.contains(&column) || mapping.converters[column].class == Class::Bytes {
                 continue;

@@ -12,7 +12,6 @@ use crate::decode::object::FieldValue;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
-use crate::table::column::Table;
 use crate::value::Value;
 
 /// Why a cell is null although the record has no field for it.
@@ -27,7 +26,7 @@ pub(crate) enum NullCause {
 impl<'b> RowBuilder<'b> {
     /// Fills the missing cells that the record implies to be null, and lists them in `implied_nulls`.
     #[inline]
-    pub(super) fn fill_implied_nulls<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn fill_implied_nulls(&mut self, step: &RowStep<'_, 'b>) {
         for column in &step.mapping.covered_by_optional {
             self.imply_null(*column, NullCause::Optional);
         }
@@ -72,9 +71,9 @@ impl<'b> RowBuilder<'b> {
     /// Returns whether a group stays as it is, because a Protobuf message on its path is not set. That can
     /// mean a removal or no change, so the option `optional` must decide. With `true`, the cell is null
     /// already. The cells that lack the option are added to `undecided`.
-    fn keeps_for_unset_message<T: Table>(
+    fn keeps_for_unset_message(
         &self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         group: &Range<usize>,
         undecided: &mut Vec<usize>,
     ) -> bool {
@@ -99,11 +98,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// A message inside itself has no schema. Neither has an explicit null in a `google.protobuf.Struct`.
-    fn leads_through_unset_message<T: Table>(
-        &self,
-        step: &RowStep<'_, 'b, T>,
-        source: &ColumnSource,
-    ) -> bool {
+    fn leads_through_unset_message(&self, step: &RowStep<'_, 'b>, source: &ColumnSource) -> bool {
         let mut has_messages = false;
         self.objects_on_path(step, source).any(|object| {
             let is_message = object.schema.map_or(has_messages, |schema| schema.is_message);
@@ -114,7 +109,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Sets the cells to null whose fields have a placeholder that stands for no value.
     #[inline]
-    pub(super) fn clear_placeholders<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn clear_placeholders(&mut self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         for (column, is_typed) in &mapping.placeholder_columns {
             let sources = mapping.sources[*column].iter().flat_map(ColumnSource::each);
@@ -129,11 +124,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns the field that a source finds in the value, before it is converted.
-    pub(super) fn field_of<T: Table>(
-        &self,
-        step: &RowStep<'_, 'b, T>,
-        source: &ColumnSource,
-    ) -> Option<FieldValue<'b>> {
+    pub(super) fn field_of(&self, step: &RowStep<'_, 'b>, source: &ColumnSource) -> Option<FieldValue<'b>> {
         match source {
             ColumnSource::Field(slot) => self.fields.values[*slot],
             ColumnSource::Below(slot, path) => self.fields.values[*slot]?.below(path),
@@ -151,7 +142,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns whether each missing cell of a group has a field path that leads through a null.
-    fn is_cleared<T: Table>(&mut self, step: &RowStep<'_, 'b, T>, group: &Range<usize>) -> bool {
+    fn is_cleared(&mut self, step: &RowStep<'_, 'b>, group: &Range<usize>) -> bool {
         group.clone().all(|column| match &step.mapping.sources[column] {
             _ if self.cells[column].is_some() => true,
             _ if self.unchanged_columns.contains(&column) => false,
@@ -167,17 +158,17 @@ impl<'b> RowBuilder<'b> {
         })
     }
 
-    fn leads_through_null<T: Table>(&self, step: &RowStep<'_, 'b, T>, source: &ColumnSource) -> bool {
+    fn leads_through_null(&self, step: &RowStep<'_, 'b>, source: &ColumnSource) -> bool {
         self.objects_on_path(step, source).any(|object| object.value.is_null())
     }
 
     /// Returns the objects and the null that a source's path leads through. An array that is too short for
     /// the path counts as null, because an update replaces all of its elements.
-    pub(crate) fn objects_on_path<'s, T: Table>(
+    pub(crate) fn objects_on_path<'s>(
         &self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         source: &'s ColumnSource,
-    ) -> impl Iterator<Item = FieldValue<'b>> + use<'s, 'b, T> {
+    ) -> impl Iterator<Item = FieldValue<'b>> + use<'s, 'b> {
         // The parts of a change event outside its row, such as `before`, are null for other reasons.
         let is_debezium = step.mapping.section.is_debezium;
         let (first, rest) = match source {
@@ -204,7 +195,7 @@ impl<'b> RowBuilder<'b> {
 
 /// Returns the lines that give these columns or parameters an option. Expressions can share a parameter.
 #[cold]
-fn entries_with<T: Table>(mapping: &Mapping<T>, columns: &[usize], option: &str) -> String {
+fn entries_with(mapping: &Mapping, columns: &[usize], option: &str) -> String {
     let mut lines = Vec::new();
     for line in columns.iter().map(|column| mapping.entry_with(*column, option)) {
         if !lines.contains(&line) {

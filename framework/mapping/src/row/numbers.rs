@@ -6,7 +6,6 @@ use super::RowBuilder;
 use crate::decode::json;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
-use crate::table::column::Table;
 use crate::value::{self, Decimal, Value};
 
 /// A 64-bit float holds every integer up to this one.
@@ -14,7 +13,7 @@ const EXACT_MAX: u64 = 1 << f64::MANTISSA_DIGITS;
 
 impl<'b> RowBuilder<'b> {
     #[inline]
-    pub(super) fn note_doubtful_numbers<T: Table>(&self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn note_doubtful_numbers(&self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         for column in &mapping.doubles {
             if self.cells[*column].is_some_and(|cell| self.is_changed_by_double(cell)) {

@@ -7,13 +7,12 @@ use crate::decode::document::JsonNode;
 use crate::decode::json;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
-use crate::table::column::Table;
 
 impl<'b> RowBuilder<'b> {
     /// Fills the key columns that come from the record key with the row's fields of their names, because the
     /// record key has the new values.
     #[cold]
-    pub(super) fn take_old_key_from_row<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn take_old_key_from_row(&mut self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         let Some(row) = step.row() else { return };
         let fields = json::fields(row.raw).unwrap_or_default();
@@ -30,7 +29,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Notes a doubt if the row with the new key lacks a column, whose value would be lost with the old row.
     #[cold]
-    pub(super) fn note_incomplete_row<T: Table>(&self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn note_incomplete_row(&self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         let is_lacking = |column: &usize| {
             let entry = mapping.section.columns.get(&mapping.table.columns()[*column].name);

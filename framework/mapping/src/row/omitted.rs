@@ -8,7 +8,6 @@ use crate::decode::schema::Schema;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
-use crate::table::column::Table;
 use crate::value::Value;
 
 /// The first byte of a record that is framed for AWS Glue.
@@ -17,7 +16,7 @@ const GLUE_VERSION: u8 = 3;
 impl<'b> RowBuilder<'b> {
     /// Sets a nullable column to null if the schema declares its field as optional and the row omits it.
     #[inline]
-    pub(super) fn restore_omitted_nulls<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn restore_omitted_nulls(&mut self, step: &RowStep<'_, 'b>) {
         let is_from_glue =
             step.input.record.value().is_some_and(|value| value.first() == Some(&GLUE_VERSION));
         let has_fields = || step.location.is_some() && !is_stored_whole(step);
@@ -32,7 +31,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     #[inline(never)]
-    fn fill_declared_columns<T: Table>(&mut self, mapping: &Mapping<T>, schema: &Schema) {
+    fn fill_declared_columns(&mut self, mapping: &Mapping, schema: &Schema) {
         let mut declared = None;
         for (column, source) in mapping.sources.iter().enumerate() {
             if let Some(ColumnSource::Field(slot)) = source
@@ -46,14 +45,14 @@ impl<'b> RowBuilder<'b> {
     }
 }
 
-fn is_plain_and_nullable<T: Table>(mapping: &Mapping<T>, column: usize) -> bool {
+fn is_plain_and_nullable(mapping: &Mapping, column: usize) -> bool {
     !mapping.constrained.contains(&column)
         && !mapping.merge.is_parameter(column)
         && !mapping.table.columns()[column].insert_only
 }
 
 /// Returns the slots of the fields that a schema declares as optional.
-fn optional_slots<T: Table>(mapping: &Mapping<T>, schema: &Schema) -> Vec<usize> {
+fn optional_slots(mapping: &Mapping, schema: &Schema) -> Vec<usize> {
     let is_optional = |name: &&str| schema.absent_field(name).is_some_and(|field| !field.is_required);
     let similar_slot = |name: &str| match mapping.matcher.matches(name) {
         [slot] if !mapping.matcher.is_exact() => Some(*slot),

@@ -7,9 +7,8 @@ use super::RowBuilder;
 use super::records::RecordReader;
 use crate::route::doubt::causes;
 use crate::route::step::{RowAction, RowStep};
-use crate::table::column::Table;
 
-impl<'b, T: Table> RecordReader<'_, 'b, T> {
+impl<'b> RecordReader<'_, 'b> {
     /// Judges some records. The answer for the unread fields of one record covers those of all others.
     pub(crate) fn judge_all(mut self, records: &[Record<'b>]) -> Vec<RecordJudgement> {
         self.router.accumulate_doubts();
@@ -99,7 +98,7 @@ fn add_new(errors: &mut Vec<BadRecord>, bad: BadRecord) {
 
 impl<'b> RowBuilder<'b> {
     /// Builds the row of a step, notes all doubts about it, and returns at most one error for each column.
-    fn errors<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Vec<BadRecord> {
+    fn errors(&mut self, step: &RowStep<'_, 'b>) -> Vec<BadRecord> {
         let mut errors = Vec::from_iter(self.build(step).err().map(|bad| *bad));
 
         // After an error in this phase, the cells belong to an earlier row.

@@ -17,13 +17,12 @@ use crate::map::flatten::NameClash;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep, StepKind};
-use crate::table::column::Table;
 
 impl<'b> RowBuilder<'b> {
     /// Puts the fields of the step's row into their slots. The slots are left empty if the step has no fields
     /// or does not need them.
     #[inline]
-    pub(super) fn read_fields<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> Result<(), RecordError> {
+    pub(super) fn read_fields(&mut self, step: &RowStep<'_, 'b>) -> Result<(), RecordError> {
         let mapping = step.mapping;
         let (value, location) = match (step.input.value, step.location, step.input.key) {
             (Some(value), Some(location), _) if needs_fields(step) && !is_stored_whole(step) => {
@@ -75,9 +74,9 @@ impl<'b> RowBuilder<'b> {
 
     /// Makes an object the current row.
     #[inline]
-    fn fill_slots<T: Table>(
+    fn fill_slots(
         &mut self,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         row: &Object<'b>,
         schema: Option<&'b Schema>,
     ) -> Result<(), RecordError> {
@@ -87,9 +86,9 @@ impl<'b> RowBuilder<'b> {
 
     /// Fills the slots again, from a copy of the current row that has exactly the fields of its schema.
     #[inline(never)]
-    fn reread_with_declared_fields<T: Table>(
+    fn reread_with_declared_fields(
         &mut self,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         node: JsonNode<'b>,
     ) -> Result<(), RecordError> {
         // The key fields are saved here and restored below. An omitted one would otherwise become null, and
@@ -110,7 +109,7 @@ impl<'b> RowBuilder<'b> {
 }
 
 #[cold]
-fn describe_clash<T: Table>(step: &RowStep<'_, '_, T>, clash: &NameClash<'_>) -> String {
+fn describe_clash(step: &RowStep<'_, '_>, clash: &NameClash<'_>) -> String {
     let names = Vec::from_iter(clash.path.iter().map(|name| name.clone().into_owned()));
     let nested = if step.is_at_top() { FieldPath::Record(Path::Value(names)) } else { FieldPath::Row(names) };
     let entry = step.mapping.entry_name(clash.column);
@@ -130,7 +129,7 @@ fn describe_clash<T: Table>(step: &RowStep<'_, '_, T>, clash: &NameClash<'_>) ->
 /// Returns whether a step needs the fields of its row. A delete needs them only if its key or its version can
 /// be among them.
 #[inline]
-fn needs_fields<T: Table>(step: &RowStep<'_, '_, T>) -> bool {
+fn needs_fields(step: &RowStep<'_, '_>) -> bool {
     let mapping = step.mapping;
     step.action == RowAction::Write
         || mapping.merge.version.is_some()
@@ -140,7 +139,7 @@ fn needs_fields<T: Table>(step: &RowStep<'_, '_, T>) -> bool {
 
 /// Returns whether the row of a step has no fields, because a column takes it whole.
 #[inline]
-pub(super) fn is_stored_whole<T: Table>(step: &RowStep<'_, '_, T>) -> bool {
+pub(super) fn is_stored_whole(step: &RowStep<'_, '_>) -> bool {
     let mapping = step.mapping;
     // With `format = "text"`, every value is one string.
     if matches!(mapping.section.text, Some(TextFormat::Whole)) {
@@ -164,11 +163,7 @@ pub(super) fn is_stored_whole<T: Table>(step: &RowStep<'_, '_, T>) -> bool {
 
 /// Returns whether a row must have exactly the fields of its schema, but may not have them yet.
 #[inline]
-fn needs_completion_from_schema<T: Table>(
-    step: &RowStep<'_, '_, T>,
-    row: &Object<'_>,
-    schema: Option<&Schema>,
-) -> bool {
+fn needs_completion_from_schema(step: &RowStep<'_, '_>, row: &Object<'_>, schema: Option<&Schema>) -> bool {
     let section = &step.mapping.section;
     section.convert_like.is_some()
         && step.action == RowAction::Write

@@ -4,11 +4,10 @@ use super::{RowBuilder, reject_column};
 use crate::map::source::ColumnSource;
 use crate::route::missed::is_blank_text;
 use crate::route::step::{RecordResult, RowAction, RowStep, StepKind};
-use crate::table::column::Table;
 
 impl<'b> RowBuilder<'b> {
     /// Sets `record_key`, and gives a delete or a lookup the cells of those columns.
-    pub(super) fn fill_record_key<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) -> RecordResult {
+    pub(super) fn fill_record_key(&mut self, step: &RowStep<'_, 'b>) -> RecordResult {
         let mapping = step.mapping;
         self.record_key.clear();
 
@@ -36,7 +35,7 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns whether a step concerns all rows with its record key, whatever their other key columns are.
     #[inline]
-    pub(crate) fn has_only_record_key<T: Table>(&self, step: &RowStep<'_, '_, T>) -> bool {
+    pub(crate) fn has_only_record_key(&self, step: &RowStep<'_, '_>) -> bool {
         !self.record_key.is_empty()
             && (step.action == RowAction::ExpectNoRow
                 || (step.action == RowAction::Delete && step.mapping.removes_moved_rows()))
@@ -44,18 +43,18 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns whether a column of the record key is not a key column, so that a row with the step's key may
     /// belong to another record key.
-    pub(crate) fn has_record_key_outside_key<T: Table>(&self, step: &RowStep<'_, '_, T>) -> bool {
+    pub(crate) fn has_record_key_outside_key(&self, step: &RowStep<'_, '_>) -> bool {
         self.record_key.iter().any(|column| !step.mapping.key.contains(column))
     }
 
     /// Returns whether the record key has a blank, as that of a delete does for a column that is not logged.
-    pub(crate) fn has_blank_record_key<T: Table>(&self, step: &RowStep<'_, '_, T>) -> bool {
+    pub(crate) fn has_blank_record_key(&self, step: &RowStep<'_, '_>) -> bool {
         let mut cells = self.record_key.iter().filter_map(|column| self.json_cell(step.mapping, *column));
         cells.any(|json| is_blank_text(json.trim_matches('"')))
     }
 
     /// The old row of a delete can be missing, so the record key takes the place of its fields.
-    fn fill_from_record_key<T: Table>(&mut self, step: &RowStep<'_, 'b, T>, column: usize) -> RecordResult {
+    fn fill_from_record_key(&mut self, step: &RowStep<'_, 'b>, column: usize) -> RecordResult {
         let mapping = step.mapping;
         let key = step.input.key.as_ref().ok().and_then(|key| key.as_object()?.object().ok());
 

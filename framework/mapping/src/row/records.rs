@@ -7,7 +7,6 @@ use crate::route::router::RecordRouter;
 use crate::route::step::{RecordResult, RowAction, RowStep};
 use crate::route::topic::TopicRoutes;
 use crate::row::RowBuilder;
-use crate::table::column::Table;
 use crate::value::Value;
 
 /// The rows of a record may have at most this many times its size. Each row repeats the values from outside
@@ -15,15 +14,15 @@ use crate::value::Value;
 const GROWTH_MAX: usize = 100;
 
 /// Routes the records of one topic and builds their rows, one record after the other.
-pub(crate) struct RecordReader<'t, 'b, T> {
-    pub(super) router: RecordRouter<'t, 'b, T>,
+pub(crate) struct RecordReader<'t, 'b> {
+    pub(super) router: RecordRouter<'t, 'b>,
     pub(super) arena: &'b RecordArena,
     /// The builder for each table mapping, once that has taken a record.
     pub(super) builders: Vec<Option<RowBuilder<'b>>>,
 }
 
-impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
-    pub(crate) fn new(topic: &'t TopicRoutes<T>, arena: &'b RecordArena) -> Self {
+impl<'t, 'b> RecordReader<'t, 'b> {
+    pub(crate) fn new(topic: &'t TopicRoutes, arena: &'b RecordArena) -> Self {
         Self {
             router: RecordRouter::new(topic, arena),
             arena,
@@ -36,7 +35,7 @@ impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
     pub(crate) fn read(
         &mut self,
         record: &Record<'b>,
-        mut take: impl FnMut(&RowStep<'_, 'b, T>, &RowBuilder<'b>) -> RecordResult,
+        mut take: impl FnMut(&RowStep<'_, 'b>, &RowBuilder<'b>) -> RecordResult,
     ) -> RecordResult {
         let (mut total_size, mut record_size) = (0, None);
         self.router.route_to_open_tables(record, &mut |step| {
@@ -81,11 +80,7 @@ impl<'t, 'b, T: Table> RecordReader<'t, 'b, T> {
 /// Adds to an error the other errors of its row, the position of the row, and the decision that has caused
 /// it or what would make a value fit.
 #[cold]
-fn complete_error<'b, T: Table>(
-    step: &RowStep<'_, 'b, T>,
-    row: &RowBuilder<'b>,
-    bad: Box<BadRecord>,
-) -> Box<BadRecord> {
+fn complete_error<'b>(step: &RowStep<'_, 'b>, row: &RowBuilder<'b>, bad: Box<BadRecord>) -> Box<BadRecord> {
     let mut bad = if step.action == RowAction::Write { row.with_other_errors(step, bad) } else { bad };
     bad.message.extend(step.element.or(step.input.nth).map(|nth| format!(" (in the row at index {nth})")));
 

@@ -4,11 +4,10 @@ use oncesink_engine::internal::Decision;
 
 use super::RowBuilder;
 use crate::route::step::RowStep;
-use crate::table::column::Table;
 
 impl<'b> RowBuilder<'b> {
     #[inline]
-    pub(super) fn note_filled_search_columns<T: Table>(&self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn note_filled_search_columns(&self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         for column in &mapping.search_columns {
             if self.cells[*column].is_some_and(|cell| !cell.is_null()) {

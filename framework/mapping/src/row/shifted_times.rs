@@ -6,11 +6,10 @@ use super::RowBuilder;
 use crate::map::mapping::Mapping;
 use crate::map::time_zone::{ZoneCheck, is_shifted_instant};
 use crate::route::step::{RowAction, RowStep};
-use crate::table::column::Table;
 
 impl<'b> RowBuilder<'b> {
     #[inline]
-    pub(super) fn note_shifted_times<T: Table>(&self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn note_shifted_times(&self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         let is_write = step.action == RowAction::Write;
 
@@ -33,7 +32,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Returns whether the row has a value or an expression for a column.
-    fn sets<T: Table>(&self, mapping: &Mapping<T>, column: usize) -> bool {
+    fn sets(&self, mapping: &Mapping, column: usize) -> bool {
         match mapping.merge.expression(column) {
             Some(expression) => expression.parameters.clone().all(|parameter| self.carries(parameter)),
             None => self.carries(column),
@@ -41,7 +40,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// A row that omits a required column can only update a stored one, and so uses no default.
-    fn can_be_inserted<T: Table>(&self, mapping: &Mapping<T>) -> bool {
+    fn can_be_inserted(&self, mapping: &Mapping) -> bool {
         let columns = mapping.table.columns();
         mapping.constrained.iter().all(|column| !columns[*column].required || self.carries(*column))
     }

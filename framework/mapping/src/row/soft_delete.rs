@@ -10,12 +10,12 @@ use crate::config::{FieldPath, FoundField};
 use crate::decode::document::JsonNode;
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
-use crate::table::column::{AcceptedValueKind, Table};
+use crate::table::column::AcceptedValueKind;
 
 impl<'b> RowBuilder<'b> {
     /// Replaces the sink's mark with the field of the same name. Notes a doubt if that is unclear.
     #[inline]
-    pub(super) fn take_own_delete_mark<T: Table>(&mut self, step: &RowStep<'_, 'b, T>) {
+    pub(super) fn take_own_delete_mark(&mut self, step: &RowStep<'_, 'b>) {
         let Some((name, field)) = &self.fields.own_delete_mark else { return };
         let (mapping, is_debezium) = (step.mapping, step.mapping.section.is_debezium);
         let is_mark = |source: &Option<ColumnSource>| *source == Some(ColumnSource::DeleteMark);
@@ -53,7 +53,7 @@ impl<'b> RowBuilder<'b> {
 }
 
 #[cold]
-fn note_unclear_mark<T: Table>(step: &RowStep<'_, '_, T>, column: usize, field: &str, problem: &str) {
+fn note_unclear_mark(step: &RowStep<'_, '_>, column: usize, field: &str, problem: &str) {
     step.doubt_column(Decision::Placeholder, column, || {
         format!(
             "the record's own value for this column of the option delete {problem}. To write the field like any \
@@ -65,7 +65,7 @@ fn note_unclear_mark<T: Table>(step: &RowStep<'_, '_, T>, column: usize, field: 
 }
 
 /// Returns whether a field of the row is excluded, is tested by a condition, or describes a change event.
-fn is_accounted_for<T: Table>(step: &RowStep<'_, '_, T>, name: &str) -> bool {
+fn is_accounted_for(step: &RowStep<'_, '_>, name: &str) -> bool {
     let is_field = |place: &FieldPath| match place {
         FieldPath::Record(Path::Value(path)) if step.is_at_top() => *path == [name],
         _ => step.mapping.in_row(place).is_some_and(|path| path == [name]),

@@ -16,16 +16,12 @@ use crate::decode::{json, json_merge};
 use crate::map::projection::{self, UnmappedFieldPart, UnmappedFields};
 use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
-use crate::table::column::Table;
 use crate::value::Value;
 
 impl<'b> RowBuilder<'b> {
     /// Makes the record bad if a cell would overwrite a stored value with the placeholder.
     #[inline]
-    pub(super) fn check_unavailable_values<T: Table>(
-        &self,
-        step: &RowStep<'_, 'b, T>,
-    ) -> Result<(), RecordError> {
+    pub(super) fn check_unavailable_values(&self, step: &RowStep<'_, 'b>) -> Result<(), RecordError> {
         let mapping = step.mapping;
         // A custom SQL statement needs all its parameters.
         if let Some(column) = self.unchanged_columns.first().filter(|_| mapping.is_statement()) {
@@ -46,11 +42,7 @@ impl<'b> RowBuilder<'b> {
     /// Returns the JSON from which a cell was converted, if that may have the placeholder. A conversion could
     /// make it unrecognizable.
     #[inline]
-    fn suspect_json<'s, T: Table>(
-        &self,
-        step: &RowStep<'s, 'b, T>,
-        column: usize,
-    ) -> Option<(&'s ColumnSource, &'b str)> {
+    fn suspect_json<'s>(&self, step: &RowStep<'s, 'b>, column: usize) -> Option<(&'s ColumnSource, &'b str)> {
         let cell = self.cells[column].filter(|cell| !cell.is_null() && !cell.is_number())?;
         let mut sources = step.mapping.sources[column].as_ref()?.each().iter();
 
@@ -70,9 +62,9 @@ impl<'b> RowBuilder<'b> {
 
     /// Returns the unmapped fields as one object. If they are merged, those with the placeholder are left out,
     /// and there is no object if none remains.
-    pub(super) fn unmapped_as_object<T: Table>(
+    pub(super) fn unmapped_as_object(
         &mut self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
     ) -> Result<Option<String>, RecordError> {
         let mapping = step.mapping;
         let mut json = String::new();
@@ -125,7 +117,7 @@ fn remove_unavailable(fields: &mut UnmappedFields<'_>, depth: usize) -> bool {
     has_removed
 }
 
-impl<T: Table> RowStep<'_, '_, T> {
+impl RowStep<'_, '_> {
     /// Makes the record bad if the cell for a top-level field is a document with the placeholder.
     pub(crate) fn note_unavailable_in(&self, field: &str, cell: Value<'_>) {
         if let Some(path) = cell.existing_json().and_then(find_unavailable) {

@@ -10,16 +10,11 @@ use crate::map::merge::RowVersion;
 use crate::map::source::ColumnSource;
 use crate::route::snapshot::SnapshotVersion;
 use crate::route::step::{RecordResult, RowAction, RowStep};
-use crate::table::column::Table;
 
 impl<'b> RowBuilder<'b> {
     /// Checks a row whose version is in `column`, and sets `version` and `clears_version`.
     #[inline]
-    pub(super) fn check_and_set_version<T: Table>(
-        &mut self,
-        step: &RowStep<'_, 'b, T>,
-        column: usize,
-    ) -> RecordResult {
+    pub(super) fn check_and_set_version(&mut self, step: &RowStep<'_, 'b>, column: usize) -> RecordResult {
         let Some(snapshot) = step.snapshot_version(column, self.cells[column]) else {
             // This is an ordinary change, which has its own version.
             step.doubt_hidden_snapshot(column);
@@ -40,7 +35,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Reads the version from its cell. A written row must have one. A delete without one applies to any row.
-    fn read_version<T: Table>(&mut self, step: &RowStep<'_, 'b, T>, column: usize) -> RecordResult {
+    fn read_version(&mut self, step: &RowStep<'_, 'b>, column: usize) -> RecordResult {
         let mapping = step.mapping;
         let record = step.input.record;
 

@@ -18,7 +18,6 @@ use super::{Database, TableSink, duplicates};
 use crate::config::TableSinkConfig;
 use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
-use crate::table::column::Table;
 
 impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
     fn never_commits(&self) -> bool {
@@ -74,7 +73,7 @@ impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
     }
 
     fn doubling_patterns(&self, topic: &str) -> Vec<String> {
-        let will_double = |stand_in: &&Mapping<D::Table>| {
+        let will_double = |stand_in: &&Mapping| {
             stand_in.doubles() || stand_in.section.columns.values().any(|column| column.value.add)
         };
         self.mappings.stand_ins(topic).filter(will_double).map(|stand_in| stand_in.table.display()).collect()

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use oncesink_engine::{Batch, SinkError, Written};
 
 use crate::batch::changes::{Changes, RecordPosition};
-use crate::batch::encode::{EncodedBatch, TopicMappings};
+use crate::batch::encode::EncodedBatch;
 use crate::batch::equal_keys::EqualKeys;
 use crate::dialect::mode::Mode;
 use crate::table::column::{AcceptedValueKind, Table};
+use crate::typed_mappings::TopicMappings;
 
 /// The changes of a batch, grouped by table. [`BatchChanges::steps`] puts them in order.
 #[derive(Debug)]

@@ -7,7 +7,6 @@ use oncesink_engine::internal::store::events::EventKind;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
 
 use crate::batch::changes::RecordPosition;
-use crate::batch::encode::TopicMappings;
 use crate::config::TableMappingSection;
 use crate::config::template::TableName;
 use crate::declared::TableFactory;
@@ -16,6 +15,7 @@ use crate::dialect::capability::Target;
 use crate::dialect::writes::WrittenTable;
 use crate::statement::Statement;
 use crate::table::column::Table;
+use crate::typed_mappings::TopicMappings;
 
 /// A row of the offsets table: the topic, the partition, the stored offset, and the sink with its tables in
 /// the form `sink: table, table`.
@@ -72,7 +72,7 @@ pub trait Database: Send + Sync + 'static {
     #[doc(hidden)]
     const DIALECT: &'static SqlDialect = Self::TABLE_FACTORY.dialect;
     /// Builds the descriptions of tables that have not been created yet.
-    const TABLE_FACTORY: TableFactory<Self::Table>;
+    const TABLE_FACTORY: TableFactory;
     /// The transaction that covers both rows and offsets.
     type Tx: Send;
     /// The description of a table, as read from the catalog.

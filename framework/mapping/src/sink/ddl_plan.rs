@@ -48,7 +48,7 @@ pub async fn read_named_tables<D: Database>(
     tx: &mut D::Tx,
 ) -> Result<(), SinkError> {
     let plan: &mut dyn Any = plan;
-    let plan: &mut PlannedTables<D::Table> =
+    let plan: &mut PlannedTables =
         plan.downcast_mut().ok_or_else(|| Failure::fatal("the plan belongs to another kind of database"))?;
     plan.has_reached_limit = tables_in_use >= CREATED_MAX;
 
@@ -76,7 +76,7 @@ pub async fn read_named_tables<D: Database>(
 }
 
 async fn read_table<D: Database>(
-    plan: &mut PlannedTables<D::Table>,
+    plan: &mut PlannedTables,
     tx: &mut D::Tx,
     name: TableName,
     heading: &str,
@@ -87,7 +87,7 @@ async fn read_table<D: Database>(
         plan.tables.insert(name.clone(), Arc::new(table));
     }
 
-    if section.is_copy() && D::holds_rows(tx, &plan.tables[&name]).await? {
+    if section.is_copy() && D::holds_rows(tx, plan.tables[&name].downcast()).await? {
         plan.filled_copies.insert(name);
     }
     Ok(())

@@ -10,10 +10,11 @@ use oncesink_engine::internal::sink::RecordJudgement;
 use oncesink_engine::{Batch, Failure, Preview, Reason, Record, SinkError};
 
 use super::changes::TableChanges;
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::dialect::mode::Mode;
 use crate::table::column::Table;
 use crate::table::trigger::Trigger;
+use crate::typed_mappings::TopicMappings;
 
 fn causes() -> String {
     format!(". For the possible causes, see {DUPLICATE_KEYS}")
@@ -60,7 +61,7 @@ pub fn blame_taken_ids<T: Table>(
 ) {
     let is_taken_id = |topic: &str, reason: Reason, table: Option<&str>| {
         let mut writers = mappings.all_of(topic).unwrap_or_default();
-        writers.retain(|mapping| table.is_some_and(|name| is_named(&mapping.table, name)));
+        writers.retain(|mapping| table.is_some_and(|name| is_named(mapping.table.downcast(), name)));
         reason == Reason::Unique
             && !writers.is_empty()
             && writers.iter().all(|mapping| mapping.mode == Mode::InsertIgnore && mapping.key.is_empty())
@@ -88,8 +89,8 @@ pub fn blame_taken_ids<T: Table>(
 }
 
 /// Marks each written record as bad if one of its rows is about to get a taken ID.
-pub(super) fn foresee_taken_ids<T: Table>(
-    mappings: &TopicMappings<T>,
+pub(super) fn foresee_taken_ids(
+    mappings: &SinkMappings,
     topic: &str,
     records: &[Record<'_>],
     judgements: &mut [RecordJudgement],
@@ -110,8 +111,8 @@ pub(super) fn foresee_taken_ids<T: Table>(
 }
 
 /// Fails if one of the rows that a record would become is about to get a taken ID.
-pub(super) fn foresee_taken_id<T: Table>(
-    mappings: &TopicMappings<T>,
+pub(super) fn foresee_taken_id(
+    mappings: &SinkMappings,
     record: &Record<'_>,
     previews: &[(String, Preview)],
 ) -> Result<(), SinkError> {
@@ -141,7 +142,7 @@ pub(super) fn foresee_taken_id<T: Table>(
 }
 
 /// A trigger that sets the column may derive it from the record, so its conflicts are duplicates.
-fn rejects_taken_id(table: &impl Table, mode: Mode, key: &[usize], column: usize) -> bool {
+fn rejects_taken_id(table: &dyn Table, mode: Mode, key: &[usize], column: usize) -> bool {
     let (behaviour, name) = (table.behaviour(), &table.columns()[column].name);
     let sets_column = |trigger: &Trigger| trigger.is_before && trigger.on_insert && trigger.sets(name);
 

@@ -14,7 +14,6 @@ use crate::config::TruncateAction;
 use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::map::table_state::TableObstacle;
-use crate::table::column::Table;
 
 /// Returns the offset rows of all consumer groups. Each member of a table pattern gets a further row, which
 /// has partition 0 and the highest offset of its topic.
@@ -46,14 +45,14 @@ pub(super) fn writes_to_table((_, _, _, sink): &StoredOffsetRow, target: &str) -
 }
 
 /// Returns whether a repeated record may fire a trigger with unknown code.
-fn may_fire_triggers<T: Table>(mapping: &Mapping<T>) -> bool {
+fn may_fire_triggers(mapping: &Mapping) -> bool {
     mapping.repeated_triggers().next().is_some()
         || (mapping.table.behaviour().has_hidden_triggers && !mapping.section.has_harmless_triggers())
 }
 
 /// Returns what it takes to write the records of a mapping again. An expression may read the stored row, and
 /// a truncate also deletes the rows of others.
-pub(super) fn reload_need<T: Table>(mapping: &Mapping<T>) -> ReloadNeed {
+pub(super) fn reload_need(mapping: &Mapping) -> ReloadNeed {
     let is_plain_upsert = mapping.mode == Mode::Upsert
         && !mapping.doubles()
         && !may_fire_triggers(mapping)
@@ -86,7 +85,7 @@ impl<D: Database, C> TableSink<D, C> {
     pub(super) async fn may_duplicate_rows(
         tx: &mut D::Tx,
         topic: &str,
-        mapping: &Mapping<D::Table>,
+        mapping: &Mapping,
     ) -> Result<bool, SinkError> {
         if !(mapping.doubles() || mapping.may_double()) || !mapping.is_open() {
             Ok(false)
@@ -96,9 +95,10 @@ impl<D: Database, C> TableSink<D, C> {
             Self::was_written_from(tx, topic, mapping).await
         } else if mapping.may_double() {
             // This mode expects rows from other sources, so only rows from this topic matter.
-            Ok(Self::was_written_from(tx, topic, mapping).await? && D::holds_rows(tx, &mapping.table).await?)
+            Ok(Self::was_written_from(tx, topic, mapping).await?
+                && D::holds_rows(tx, mapping.table.downcast()).await?)
         } else {
-            D::holds_rows(tx, &mapping.table).await
+            D::holds_rows(tx, mapping.table.downcast()).await
         }
     }
 
@@ -119,7 +119,7 @@ impl<D: Database, C> TableSink<D, C> {
             }
 
             let must_be_empty = mapping.doubles() || mapping.may_double() || may_fire_triggers(mapping);
-            if must_be_empty && mapping.is_open() && D::holds_rows(tx, &mapping.table).await? {
+            if must_be_empty && mapping.is_open() && D::holds_rows(tx, mapping.table.downcast()).await? {
                 return Ok(false);
             }
         }
@@ -134,7 +134,7 @@ impl<D: Database, C> TableSink<D, C> {
                 return Ok(false);
             }
 
-            if mapping.is_open() && D::holds_rows(tx, &mapping.table).await? {
+            if mapping.is_open() && D::holds_rows(tx, mapping.table.downcast()).await? {
                 return Ok(false);
             }
         }
@@ -149,7 +149,9 @@ impl<D: Database, C> TableSink<D, C> {
     ) -> Result<Vec<String>, SinkError> {
         let mut names = BTreeSet::new();
         for mapping in self.mappings.all_of(topic).unwrap_or_default() {
-            if mapping.repeated_triggers().next().is_some() && D::holds_rows(tx, &mapping.table).await? {
+            if mapping.repeated_triggers().next().is_some()
+                && D::holds_rows(tx, mapping.table.downcast()).await?
+            {
                 names.extend(mapping.repeated_triggers().map(|trigger| trigger.name.clone()));
             }
         }
@@ -160,7 +162,7 @@ impl<D: Database, C> TableSink<D, C> {
     pub(super) async fn was_written_from(
         tx: &mut D::Tx,
         topic: &str,
-        mapping: &Mapping<D::Table>,
+        mapping: &Mapping,
     ) -> Result<bool, SinkError> {
         // A custom statement may spell its tables in another case.
         let is_written_by_sql =
@@ -199,9 +201,8 @@ impl<D: Database, C> TableSink<D, C> {
                 }
             }
 
-            let is_missing = |mapping: &&Mapping<D::Table>| {
-                matches!(mapping.obstacle(), None | Some(TableObstacle::Missing(_)))
-            };
+            let is_missing =
+                |mapping: &&Mapping| matches!(mapping.obstacle(), None | Some(TableObstacle::Missing(_)));
             let missing = self.mappings.unusable_mappings(topic).filter(is_missing);
             let names = Vec::from_iter(missing.filter_map(|mapping| mapping.section.named_table().cloned()));
             if !names.is_empty() && D::find_tables(tx, &names).await?.iter().any(|found| found.exists) {

@@ -11,7 +11,6 @@ use super::guards::{read_offset_rows, writes_to_table};
 use super::{Database, TableSink};
 use crate::map::mapping::Mapping;
 use crate::route::tombstones::describe_lone_tombstone;
-use crate::table::column::Table;
 
 impl<D: Database, C> TableSink<D, C> {
     /// Updates the surroundings of the mappings that a batch uses. Returns whether they have an obstacle,
@@ -43,10 +42,7 @@ impl<D: Database, C> TableSink<D, C> {
 
     /// Notes a foreign key whose action would fire if the mapping deleted the old row of a changed key, and
     /// whether there may be others that the account cannot see.
-    pub(super) async fn read_delete_action(
-        tx: &mut D::Tx,
-        mapping: &Mapping<D::Table>,
-    ) -> Result<(), SinkError> {
+    pub(super) async fn read_delete_action(tx: &mut D::Tx, mapping: &Mapping) -> Result<(), SinkError> {
         let deletes_old_rows = mapping.follows_changed_keys() && mapping.section.soft.is_none();
         if !deletes_old_rows || !mapping.is_open() {
             return Ok(());
@@ -54,11 +50,11 @@ impl<D: Database, C> TableSink<D, C> {
 
         // An account that only compares rows says nothing about the one that has written them.
         if !mapping.section.is_read_only()
-            && let Some(grant) = D::grant_for_foreign_keys(tx, mapping.real_table()).await?
+            && let Some(grant) = D::grant_for_foreign_keys(tx, mapping.real_table().downcast()).await?
         {
             mapping.surroundings.grant_for_foreign_keys.get_or_init(|| grant);
         }
-        if let Some(foreign_key) = D::delete_action(tx, mapping.real_table()).await? {
+        if let Some(foreign_key) = D::delete_action(tx, mapping.real_table().downcast()).await? {
             mapping.surroundings.delete_action.get_or_init(|| foreign_key);
         }
         Ok(())

@@ -47,7 +47,10 @@ impl<D: Database, C> TableSink<D, C> {
     ) -> Result<BTreeSet<String>, SinkError> {
         let mut filled = BTreeSet::new();
         for mapping in self.mappings.all_of(topic).unwrap_or_default() {
-            if !mapping.key.is_empty() && mapping.is_open() && D::holds_rows(tx, &mapping.table).await? {
+            if !mapping.key.is_empty()
+                && mapping.is_open()
+                && D::holds_rows(tx, mapping.table.downcast()).await?
+            {
                 filled.insert(mapping.table.display());
             }
         }
@@ -71,7 +74,7 @@ impl<D: Database, C> TableSink<D, C> {
     }
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Compares an inferred key with the recorded one. `others` are the mappings of the topic, and `is_fresh`
     /// says that the table has just been read.
     pub(super) fn check_key(
@@ -161,7 +164,7 @@ fn is_same(one: &[String], other: &[String]) -> bool {
     BTreeSet::from_iter(one) == BTreeSet::from_iter(other)
 }
 
-fn is_unique<T: Table>(table: &T, key: &[String]) -> bool {
+fn is_unique(table: &dyn Table, key: &[String]) -> bool {
     let columns: Result<Vec<usize>, _> = key.iter().map(|name| column_of(table, "key", name)).collect();
     columns.is_ok_and(|columns| table.check_key(&columns).is_ok())
 }

@@ -20,7 +20,7 @@ use crate::map::mapping::Mapping;
 use crate::map::table_state::TableObstacle;
 use crate::route::patterns::{describe_dropped_table, forbidden_table};
 use crate::route::topic::TableRoute;
-use crate::table::column::Table;
+use crate::typed_mappings::TopicMappings;
 use crate::verify::destination::target_table;
 
 impl<D: Database, C> TableSink<D, C> {
@@ -80,7 +80,7 @@ impl<D: Database, C> TableSink<D, C> {
         }
 
         Ok(Self {
-            mappings: self.mappings.with_named_tables(added),
+            mappings: TopicMappings::new(self.mappings.with_named_tables(added)),
             tables: self.tables.clone(),
             calls_procedure: self.calls_procedure,
             ..sink
@@ -151,7 +151,7 @@ impl<D: Database, C> TableSink<D, C> {
         topic: &str,
         section: TableMappingSection,
         hazards: &mut TopicHazards,
-    ) -> Result<Mapping<D::Table>, SinkError> {
+    ) -> Result<Mapping, SinkError> {
         let name = format!("table mapping {}", section.index + 1);
         let mapping = self.open_mapping(tx, &name, topic, section, None).await?;
         mapping.require_policies()?;
@@ -173,7 +173,7 @@ impl<D: Database, C> TableSink<D, C> {
         tx: &mut D::Tx,
         request: &TableRequest,
         topic: &str,
-        mapping: &Mapping<D::Table>,
+        mapping: &Mapping,
     ) -> Result<(), SinkError> {
         let table = mapping.table.display();
         if request.membership.has(topic, &table) || request.accepted_rows == AcceptedRows::Any {
@@ -206,7 +206,7 @@ impl<D: Database, C> TableSink<D, C> {
     #[doc(hidden)]
     pub fn unusable_tables(&self, topic: &str) -> Vec<Diagnostic> {
         let open = BTreeSet::from_iter(self.members(topic));
-        let warning = |mapping: &Mapping<D::Table>| {
+        let warning = |mapping: &Mapping| {
             let table = mapping.table.display();
             let message = match mapping.obstacle().filter(|_| !open.contains(&table))? {
                 TableObstacle::Dropped => describe_dropped_table(&table, topic).into(),
@@ -239,7 +239,7 @@ impl<D: Database, C> TableSink<D, C> {
         tx: &mut D::Tx,
         mut section: TableMappingSection,
         text: TableName,
-    ) -> Result<Result<TableRoute<D::Table>, String>, SinkError> {
+    ) -> Result<Result<TableRoute, String>, SinkError> {
         let unqualified = TableName { schema: None, table: "${}".to_owned() };
         let default_schema = D::vacancy(tx, &unqualified).await?.and_then(|name| name.schema);
         if let TableChoice::Pattern(pattern) = &mut section.table_choice {

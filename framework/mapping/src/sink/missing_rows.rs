@@ -4,13 +4,12 @@ use std::collections::HashMap;
 
 use oncesink_engine::{BadRecord, Batch, Reason, Record};
 
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::decode::arena::RecordArena;
 use crate::decode::debezium::FULL_IDENTITY;
 use crate::dialect::mode::Mode;
 use crate::route::step::RowAction;
 use crate::row::records::RecordReader;
-use crate::table::column::Table;
 
 fn describe_placeholder() -> String {
     format!(
@@ -21,7 +20,7 @@ fn describe_placeholder() -> String {
     )
 }
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Adds to each error about the missing row of an upsert why the record could not insert that row.
     /// Call it with the result of [`missing_rows`](crate::plan::missing_rows).
     pub fn explain_missing_rows(&self, batch: &Batch, bad: &mut [BadRecord]) {

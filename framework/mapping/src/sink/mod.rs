@@ -51,7 +51,6 @@ pub use self::runs::Run;
 pub use self::search::{Findings, Search};
 pub use self::shared_upserts::share_upserts;
 pub use self::steps::{Operation, Step, StepRow};
-use crate::batch::encode::TopicMappings;
 use crate::config::{ConfiguredTableMappings, TableSinkConfig};
 use crate::origin::{FindRowsByOffset, OffsetKey, ProducedRows, TableWithSourceOffsets};
 use crate::sink::read_tables::TableCache;
@@ -59,6 +58,7 @@ pub use crate::table::behaviour::TableBehaviour;
 use crate::table::column::Table;
 pub use crate::table::insert_triggers::{InsertTriggers, NewRowRules};
 pub use crate::table::trigger::{Trigger, TriggerForms};
+use crate::typed_mappings::TopicMappings;
 
 /// A sink that writes records as rows of the tables configured for their topics. `C` holds the options.
 #[derive(Debug)]
@@ -288,7 +288,12 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
         let foreseen = self.mappings.foresee(records)?;
         Ok(foreseen.map(|Foreseen { alterations, sink }| Foreseen {
             alterations,
-            sink: Self { mappings: sink, tables: TableCache::new(), opened: Vec::new(), ..*self },
+            sink: Self {
+                mappings: TopicMappings::new(sink),
+                tables: TableCache::new(),
+                opened: Vec::new(),
+                ..*self
+            },
         }))
     }
 

@@ -8,12 +8,14 @@ use oncesink_engine::{Failure, SinkError, Statements};
 use super::members::concerns_one_table;
 use super::read_tables::TableCache;
 use super::{Database, TableSink};
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::config::{TableMappingSection, TableSinkConfig, WriteMode};
 use crate::map::expression::ParsedExpression;
 use crate::map::mapping::Mapping;
 use crate::route::topic::TableRoute;
 use crate::statement::Statement;
+use crate::table::column::Table;
+use crate::typed_mappings::TopicMappings;
 
 impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
     /// Reads the table of every topic, and checks that rows can be written to it exactly once.
@@ -32,7 +34,6 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
         tx: &mut D::Tx,
     ) -> Result<Self, SinkError> {
         let mut sink = Self::of(TopicMappings::default());
-        sink.mappings.leaves_missing_rows_to_database = true;
 
         // Start with the topics whose tables must be read anyway, so that the sink never holds both an old
         // and a new definition of one table.
@@ -68,14 +69,17 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
 
         // Restore the order of the topics, so that all writers write their tables in the same order.
         found.sort_by_key(|(nth, ..)| *nth);
+        let mut mappings = SinkMappings::default();
+        mappings.leaves_missing_rows_to_database = true;
+
         for (_, topic, sections) in found {
             for mapping in sections.iter().filter_map(TableRoute::mapping) {
                 mapping.require_policies()?;
                 Self::read_delete_action(tx, mapping).await?;
             }
-            sink.mappings.add_sections(topic, sections);
+            mappings.add_sections(topic, sections);
         }
-        Ok(sink)
+        Ok(Self { mappings: TopicMappings::new(mappings), ..sink })
     }
 
     fn has_tables_of(&self, topic: &str) -> bool {
@@ -93,7 +97,7 @@ impl<D: Database, C> TableSink<D, C> {
         topic: &str,
         mut section: TableMappingSection,
         before: Option<&TableCache<D>>,
-    ) -> Result<Mapping<D::Table>, SinkError> {
+    ) -> Result<Mapping, SinkError> {
         let wrong = |error: String| Failure::configuration(format!("{name}: {error}"));
 
         let table = if let Some(sql) = &section.sql {
@@ -127,7 +131,7 @@ impl<D: Database, C> TableSink<D, C> {
                 )))
             };
             let parameters = Self::prepare(tx, expression.probe.clone(), rejected).await?;
-            expressions.push((expression, parameters));
+            expressions.push((expression, Box::new(parameters) as Box<dyn Table>));
         }
 
         let mapping = D::TABLE_FACTORY.with_expressions(section, table, expressions.into());

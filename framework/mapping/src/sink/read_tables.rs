@@ -56,8 +56,8 @@ impl<D: Database> TableCache<D> {
     }
 
     /// Returns whether a definition was read from the catalog this time.
-    pub(crate) fn is_fresh(&self, table: &Arc<D::Table>) -> bool {
-        self.fresh.iter().any(|fresh| Arc::ptr_eq(fresh, table))
+    pub(crate) fn is_fresh(&self, table: &Arc<dyn Table>) -> bool {
+        self.fresh.iter().any(|fresh| std::ptr::addr_eq(Arc::as_ptr(fresh), Arc::as_ptr(table)))
     }
 
     /// Returns whether a definition is that of this table. The name has the form that messages use.

@@ -11,9 +11,9 @@ use oncesink_engine::{BadRecord, Batch, Failure, SinkError, Written};
 use super::changes::BatchChanges;
 use super::outcome::{BatchSummary, MissingRow};
 use super::steps::{Operation, Step};
-use crate::batch::encode::TopicMappings;
 use crate::dialect::mode::Mode;
 use crate::table::column::Table;
+use crate::typed_mappings::TopicMappings;
 
 /// A batch with more changes than this for each merged row is split instead. Writing every change of a busy
 /// key would cost the server more than the additional transactions.

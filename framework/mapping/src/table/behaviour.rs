@@ -63,7 +63,7 @@ pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
 
 /// Returns whether the database numbers the rows in a column. That is a sequence, AUTO_INCREMENT, or the
 /// rowid of SQLite, which is a primary key that needs neither a value nor a default.
-pub(crate) fn is_numbered(table: &impl Table, index: usize) -> bool {
+pub(crate) fn is_numbered(table: &dyn Table, index: usize) -> bool {
     let (behaviour, column) = (table.behaviour(), &table.columns()[index]);
     let is_rowid = !column.required
         && column.type_name.eq_ignore_ascii_case("integer")
@@ -108,7 +108,7 @@ impl TableBehaviour {
     }
 
     /// Returns whether a foreign key may refer to this table. Case and schemas are ignored.
-    pub fn may_refer_to(&self, table: &impl Table) -> bool {
+    pub fn may_refer_to(&self, table: &dyn Table) -> bool {
         self.parents.iter().any(|parent| {
             let name = table.display().to_lowercase();
             name.strip_suffix(&parent.to_lowercase())

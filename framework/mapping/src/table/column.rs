@@ -1,6 +1,7 @@
 //! The interface between the mappings and a connector: the columns of a table, and the encoding of their
 //! values.
 
+use std::any::Any;
 use std::fmt;
 
 use oncesink_engine::Reason;
@@ -116,7 +117,7 @@ pub struct ColumnTypeDetail {
 }
 
 /// A table that a connector has read from its catalog.
-pub trait Table: fmt::Debug + Send + Sync + 'static {
+pub trait Table: Any + fmt::Debug + Send + Sync {
     /// Returns the table's name for use in messages, such as `schema.table`.
     fn display(&self) -> String;
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod behaviour;
 pub(crate) mod column;
+mod downcast;
 pub(crate) mod index_advice;
 pub(crate) mod insert_triggers;
 pub(crate) mod object;

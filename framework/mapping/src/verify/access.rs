@@ -6,9 +6,8 @@ use crate::dialect::SqlDialect;
 use crate::dialect::tokens::SqlTokenKind;
 use crate::dialect::writes::unquoted_name;
 use crate::map::mapping::{Mapping, TombstonePolicy};
-use crate::table::column::Table;
 
-pub(super) fn mapping_access<T: Table>(mapping: &Mapping<T>) -> TableAccess {
+pub(super) fn mapping_access(mapping: &Mapping) -> TableAccess {
     if let Some(sql) = &mapping.section.sql {
         let written = &mapping.section.written_tables;
         let access = mapping.table.dialect().map(|dialect| statement_access(&sql.value, dialect));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use oncesink_engine::internal::tables::TargetTable;
 
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::config::template::TableName;
 use crate::dialect::mode::Mode;
 use crate::map::collected::CollectingColumn;
@@ -19,9 +19,9 @@ use crate::verify::row_change::EncodedRow;
 /// A real table and the ways in which a sink writes it.
 #[derive(Debug)]
 #[non_exhaustive]
-pub struct DestinationTable<T> {
+pub struct DestinationTable {
     /// The real table.
-    pub table: Arc<T>,
+    pub table: Arc<dyn Table>,
     /// The topics that write to the table.
     pub topics: BTreeSet<String>,
     /// The keys of the mappings, each with its columns in ascending order.
@@ -66,8 +66,8 @@ pub struct DestinationTable<T> {
     pub record_columns: [Option<usize>; 3],
 }
 
-impl<T: Table> DestinationTable<T> {
-    fn new(mappings: &[(&str, &Mapping<T>)], table: Arc<T>) -> Self {
+impl DestinationTable {
+    fn new(mappings: &[(&str, &Mapping)], table: Arc<dyn Table>) -> Self {
         let (each, columns) = (|| mappings.iter().map(|(_, mapping)| *mapping), 0..table.columns().len());
         let column_of = |source: ColumnSource| {
             let mut columns = columns.clone();
@@ -81,7 +81,7 @@ impl<T: Table> DestinationTable<T> {
         });
 
         // A change event that changes a key deletes one row and writes another.
-        let rows_of_topic = |mappings: &[(&str, &Mapping<T>)]| {
+        let rows_of_topic = |mappings: &[(&str, &Mapping)]| {
             mappings.iter().map(|(_, mapping)| 1 + u64::from(mapping.takes_delete_key_from_before)).sum()
         };
         let most_rows = mappings.chunk_by(|one, next| one.0 == next.0).map(rows_of_topic).max();
@@ -152,16 +152,16 @@ impl<T: Table> DestinationTable<T> {
     }
 }
 
-fn has_constant<T: Table>(mapping: &Mapping<T>, column: usize) -> bool {
+fn has_constant(mapping: &Mapping, column: usize) -> bool {
     let mut sources = mapping.sources[column].iter().flat_map(ColumnSource::each);
     sources.any(|source| matches!(source, ColumnSource::Constant(_)))
 }
 
-fn must_start_empty<T: Table>(mapping: &Mapping<T>) -> bool {
+fn must_start_empty(mapping: &Mapping) -> bool {
     mapping.doubles() && mapping.mode != Mode::Update
 }
 
-fn follows_kafka_key<T: Table>(mapping: &Mapping<T>) -> bool {
+fn follows_kafka_key(mapping: &Mapping) -> bool {
     let is_from_key = |column: &usize| match mapping.sources[*column] {
         Some(ColumnSource::KeyColumn { .. } | ColumnSource::Key(_)) => mapping.identity.is_some(),
         Some(ColumnSource::KeyBytes) => true,
@@ -170,7 +170,7 @@ fn follows_kafka_key<T: Table>(mapping: &Mapping<T>) -> bool {
     !mapping.key.is_empty() && mapping.key.iter().all(is_from_key)
 }
 
-fn last_record_wins<T: Table>(mapping: &Mapping<T>) -> bool {
+fn last_record_wins(mapping: &Mapping) -> bool {
     follows_kafka_key(mapping)
         && mapping.mode == Mode::Upsert
         && mapping.merge.sums.is_empty()
@@ -181,7 +181,7 @@ fn last_record_wins<T: Table>(mapping: &Mapping<T>) -> bool {
         && mapping.tombstones != TombstonePolicy::Skip
 }
 
-pub(crate) fn target_table<T: Table>(mapping: &Mapping<T>) -> TargetTable {
+pub(crate) fn target_table(mapping: &Mapping) -> TargetTable {
     let sql = mapping.is_open().then(|| mapping.table.sql());
     let mut table = TargetTable::new(mapping.table.display(), sql, must_start_empty(mapping));
     table.can_duplicate = mapping.doubles() || mapping.may_double();
@@ -191,7 +191,7 @@ pub(crate) fn target_table<T: Table>(mapping: &Mapping<T>) -> TargetTable {
 }
 
 #[doc(hidden)]
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Returns the statements of a topic's mappings with the option `sql`.
     pub fn custom_sql(&self, topic: &str) -> Vec<&str> {
         let mappings = self.all_of(topic).into_iter().flatten();
@@ -208,15 +208,15 @@ impl<T: Table> TopicMappings<T> {
     }
 
     /// Returns the existing tables that the mappings write, sorted by name.
-    pub fn destinations(&self) -> Vec<DestinationTable<T>> {
-        let mut by_table: BTreeMap<String, Vec<(&str, &Mapping<T>)>> = BTreeMap::new();
+    pub fn destinations(&self) -> Vec<DestinationTable> {
+        let mut by_table: BTreeMap<String, Vec<(&str, &Mapping)>> = BTreeMap::new();
         for (name, topic) in &self.by_topic {
             for mapping in topic.mappings().filter(|one| !one.is_statement() && one.is_open()) {
                 by_table.entry(mapping.table.sql()).or_default().push((name, mapping));
             }
         }
         let destination =
-            |all: &Vec<(&str, &Mapping<T>)>| DestinationTable::new(all, Arc::clone(all[0].1.real_table()));
+            |all: &Vec<(&str, &Mapping)>| DestinationTable::new(all, Arc::clone(all[0].1.real_table()));
         by_table.values().map(destination).collect()
     }
 }

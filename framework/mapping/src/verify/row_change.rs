@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::destination::DestinationTable;
-use crate::batch::encode::TopicMappings;
+use crate::batch::encode::SinkMappings;
 use crate::batch::fold::MissingRowAction;
 use crate::batch::stages::missing_row_action;
 use crate::decode::arena::RecordArena;
@@ -19,7 +19,6 @@ use crate::map::merge::RowVersion;
 use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep};
 use crate::row::RowBuilder;
-use crate::table::column::Table;
 use crate::value::{self, Value};
 
 /// The lengths that stand for a cell without a value.
@@ -179,7 +178,7 @@ pub struct RecordChanges {
     pub doubt: Option<Reason>,
 }
 
-impl<T: Table> TopicMappings<T> {
+impl SinkMappings {
     /// Returns the changes of each record. `destinations` are the tables of the topic.
     ///
     /// # Errors
@@ -188,7 +187,7 @@ impl<T: Table> TopicMappings<T> {
     pub fn row_changes(
         &self,
         topic: &str,
-        destinations: &[&DestinationTable<T>],
+        destinations: &[&DestinationTable],
         records: &[Record<'_>],
     ) -> Result<Vec<RecordChanges>, Failure> {
         let topic = self.topic(topic)?;
@@ -285,11 +284,7 @@ struct Buffers {
 
 impl Buffers {
     /// Encodes the cells of the real columns. A value that does not fit is omitted, and is an error.
-    fn encode<T: Table>(
-        &mut self,
-        step: &RowStep<'_, '_, T>,
-        row: &RowBuilder<'_>,
-    ) -> Result<(), Box<BadRecord>> {
+    fn encode(&mut self, step: &RowStep<'_, '_>, row: &RowBuilder<'_>) -> Result<(), Box<BadRecord>> {
         let (mapping, mut result) = (step.mapping, Ok(()));
         self.row.0.clear();
         for (column, cell) in row.cells.iter().enumerate() {
@@ -315,7 +310,7 @@ impl Buffers {
     }
 }
 
-fn action_of<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> ChangeAction {
+fn action_of(step: &RowStep<'_, '_>, row: &RowBuilder<'_>) -> ChangeAction {
     match (step.action, step.mapping.mode) {
         (RowAction::Truncate, _) => ChangeAction::Truncate,
         (RowAction::Delete | RowAction::Clear, _) if step.mapping.section.soft.is_none() => {
@@ -331,7 +326,7 @@ fn action_of<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> Chang
     }
 }
 
-fn record_key_rule<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> Option<RecordKeyRule> {
+fn record_key_rule(step: &RowStep<'_, '_>, row: &RowBuilder<'_>) -> Option<RecordKeyRule> {
     let removes_moved_rows = step.mapping.removes_moved_rows();
     let matters = (removes_moved_rows && !row.record_key.is_empty()) || row.has_record_key_outside_key(step);
     let is_delete = step.action == RowAction::Delete;
@@ -339,7 +334,7 @@ fn record_key_rule<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) ->
 }
 
 /// Returns whether a record's Kafka key is the value of a key column, or a JSON object of such values.
-fn repeats_row_key<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) -> bool {
+fn repeats_row_key(step: &RowStep<'_, '_>, row: &RowBuilder<'_>) -> bool {
     let key = step.input.record.key().filter(|_| !step.mapping.key.is_empty());
     let Some(Ok(key)) = key.map(std::str::from_utf8) else { return false };
     let is_key_value = |text: &str| {
@@ -355,11 +350,7 @@ fn repeats_row_key<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>) ->
             .is_ok_and(|fields| fields.values().all(|value| is_key_value(value.get())))
 }
 
-fn amounts<T: Table>(
-    step: &RowStep<'_, '_, T>,
-    row: &RowBuilder<'_>,
-    destination: &DestinationTable<T>,
-) -> Vec<Amount> {
+fn amounts(step: &RowStep<'_, '_>, row: &RowBuilder<'_>, destination: &DestinationTable) -> Vec<Amount> {
     let merged =
         destination.collecting.values().filter(|column| column.is_merged && row.carries(column.index));
     let objects = merged.map(|column| Amount {
@@ -371,7 +362,7 @@ fn amounts<T: Table>(
     destination.sums.iter().filter_map(|sum| amount(step, row, *sum)).chain(objects).collect()
 }
 
-fn amount<T: Table>(step: &RowStep<'_, '_, T>, row: &RowBuilder<'_>, column: usize) -> Option<Amount> {
+fn amount(step: &RowStep<'_, '_>, row: &RowBuilder<'_>, column: usize) -> Option<Amount> {
     let number = match row.untyped_cell(step.mapping, column)? {
         // A stored NULL counts as 0 when a later record adds to it.
         Value::Null => Some("0".to_owned()),

@@ -12,9 +12,9 @@ use crate::table::column::Table;
 /// The text column that a scratch table has after those of its real table.
 const NOTES_COLUMN: &str = "oncesink notes";
 
-impl<T: Table> TableFactory<T> {
+impl TableFactory {
     /// Returns a table with one more column, which holds the notes about each expected row.
-    pub fn with_notes_column(self, table: &T) -> T {
+    pub fn with_notes_column(self, table: &dyn Table) -> Box<dyn Table> {
         let mut declared = DeclaredTable::named(&TableName { schema: None, table: String::new() });
         let text = ColumnType::Text.name(self.dialect);
         declared.columns = vec![DeclaredColumn::new(NOTES_COLUMN, &text, self.dialect)];

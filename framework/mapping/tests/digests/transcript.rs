@@ -6,7 +6,9 @@ use std::sync::Arc;
 use oncesink_engine::internal::Decision;
 use oncesink_engine::schemas::Schemas;
 use oncesink_engine::{Batch, Part, Reason, Severity, Shown, SinkError, SliceBuilder, TopicPartition};
-use oncesink_mapping::internal::offline::{self, DeclaredTable, OfflineConnector, TableFactory};
+use oncesink_mapping::internal::offline::{
+    self, DeclarableTable, DeclaredTable, OfflineConnector, TableFactory,
+};
 use oncesink_mapping::plan::capability::Target;
 use oncesink_mapping::plan::{
     AcceptedValueKind, Cell, Column, ConfiguredTableMappings, EncodedBatch, SelectedRows, Table,
@@ -18,14 +20,7 @@ pub(crate) const CONNECTORS: [(&str, &dyn OfflineConnector); 4] = [
     ("postgres", oncesink_postgres::internal::DRY),
     ("mysql", oncesink_mysql::internal::DRY),
     ("sqlite", oncesink_sqlite::internal::DRY),
-    (
-        "postgres",
-        &TableFactory {
-            dialect: Target::Postgres.dialect(),
-            table: EchoTable::new,
-            extended: EchoTable::extended,
-        },
-    ),
+    ("postgres", &TableFactory::new::<EchoTable>(Target::Postgres.dialect())),
 ];
 
 /// A record to send.
@@ -202,8 +197,8 @@ pub(crate) struct EchoTable {
     primary_key: Vec<String>,
 }
 
-impl EchoTable {
-    pub(crate) fn new(declared: &DeclaredTable) -> Self {
+impl DeclarableTable for EchoTable {
+    fn declared(declared: &DeclaredTable) -> Self {
         let takes = |name: &str| match name {
             "bytea" => AcceptedValueKind::Bytes,
             "json" | "jsonb" => AcceptedValueKind::Json,
@@ -219,7 +214,7 @@ impl EchoTable {
         }
     }
 
-    pub(crate) fn extended(&self, added: Self) -> Self {
+    fn extended(&self, added: Self) -> Self {
         let columns = [self.columns.clone(), added.columns].concat();
         Self { name: self.name.clone(), columns, primary_key: self.primary_key.clone() }
     }

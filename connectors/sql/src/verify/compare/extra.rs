@@ -6,7 +6,6 @@
 
 use super::group::Group;
 use super::{GroupLimits, TableComparison};
-use crate::plan::Table;
 use crate::verify::doubts::{Cause, Doubts};
 use crate::verify::model::RecordId;
 use crate::verify::repair::Restraint;
@@ -14,7 +13,7 @@ use crate::verify::report::MismatchKind;
 use crate::verify::tally::Finding;
 use crate::verify::values::{RowValues, number};
 
-impl<T: Table> TableComparison<'_, T> {
+impl TableComparison<'_> {
     /// Counts the stored rows that have not been paired with an expected row.
     pub(super) fn tally_extra(&mut self, group: &mut Group, limits: GroupLimits) {
         let differs_in_unwritten_columns = self.differs_in_unwritten_columns(group);

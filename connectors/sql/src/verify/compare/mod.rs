@@ -34,7 +34,6 @@ use super::sources::{SourcePartition, Sources};
 use super::tally::{Finding, Tally};
 use super::uncommitted::UncommittedRows;
 use super::values::{ColumnMatchRule, RowValues, may_be_newer, owned};
-use crate::plan::Table;
 
 /// The causes that apply to a table, sorted by the findings that they put in doubt.
 struct TableDoubts {
@@ -56,8 +55,8 @@ struct GroupLimits {
 }
 
 /// The comparison of one table.
-pub(super) struct TableComparison<'c, T> {
-    model: &'c TableModel<T>,
+pub(super) struct TableComparison<'c> {
+    model: &'c TableModel,
     layout: &'c ComparisonLayout,
     partitions: Vec<&'c SourcePartition>,
     doubts: TableDoubts,
@@ -72,9 +71,9 @@ pub(super) struct TableComparison<'c, T> {
     pub(super) rejected_rows: u64,
 }
 
-impl<'c, T: Table> TableComparison<'c, T> {
+impl<'c> TableComparison<'c> {
     pub(super) fn new(
-        model: &'c TableModel<T>,
+        model: &'c TableModel,
         layout: &'c ComparisonLayout,
         causes: &Causes,
         sources: &'c Sources,

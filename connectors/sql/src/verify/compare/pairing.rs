@@ -3,7 +3,6 @@
 
 use super::group::{ExpectedCopies, Group, StoredCopies};
 use super::{GroupLimits, TableComparison, may_be_rejected};
-use crate::plan::Table;
 use crate::verify::doubts::{Cause, Doubts};
 use crate::verify::layout::Identity;
 use crate::verify::model::RowDoubts;
@@ -12,7 +11,7 @@ use crate::verify::report::MismatchKind;
 use crate::verify::tally::Finding;
 use crate::verify::values::RowValues;
 
-impl<T: Table> TableComparison<'_, T> {
+impl TableComparison<'_> {
     /// Pairs identical rows, and then those that match by the rules of their columns.
     pub(super) fn pair_matching(&mut self, group: &mut Group, about_key: Doubts) {
         for ((doubts, values), expected) in &mut group.expected {

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use super::key_state::{KeyState, RecordId};
 use super::storage::{EntryKind, Storage};
 use super::{TableModel, UnwrittenKind};
-use crate::plan::Table;
 use crate::verify::doubts::{Cause, Doubts, Evidence, Scope};
 use crate::verify::history::{HowWritten, WriteOrder};
 use crate::verify::report::RecordCounts;
@@ -44,8 +43,8 @@ struct Origin {
 }
 
 /// Applies some records of one partition to the tables of its topic.
-pub(crate) fn apply_records<T: Table>(
-    tables: &mut [&mut TableModel<T>],
+pub(crate) fn apply_records(
+    tables: &mut [&mut TableModel],
     storage: &mut Storage,
     source: &SourcePartition,
     mut records: Vec<ReplayedRecord<'_>>,
@@ -135,8 +134,8 @@ pub(crate) fn apply_records<T: Table>(
 }
 
 /// Notes if the sink would reject a record that its predecessor has read.
-fn note_rejection_before_takeover<T: Table>(
-    tables: &mut [&mut TableModel<T>],
+fn note_rejection_before_takeover(
+    tables: &mut [&mut TableModel],
     source: usize,
     record: &Record<'_>,
     found: &RecordChanges,
@@ -167,8 +166,8 @@ fn note_rejection_before_takeover<T: Table>(
 }
 
 /// Stores the rows that were appended to each table as its next list.
-fn store_appended<T: Table>(
-    tables: &mut [&mut TableModel<T>],
+fn store_appended(
+    tables: &mut [&mut TableModel],
     storage: &mut Storage,
     appended: Vec<Vec<AppendedRow>>,
 ) -> Result<(), Failure> {
@@ -181,7 +180,7 @@ fn store_appended<T: Table>(
     Ok(())
 }
 
-impl<T: Table> TableModel<T> {
+impl TableModel {
     fn storage_key(&self, row: &EncodedRow) -> Option<Vec<u8>> {
         self.key.first()?;
         self.destination.append_key(row, &self.key, EntryKind::Key.prefix(self.index))

@@ -9,7 +9,6 @@ use super::TableModel;
 use super::key_state::{KeyState, RecordId};
 use super::storage::{EntryKind, Storage, table_of};
 use crate::offsets::{SqlStore, SqlTransaction};
-use crate::plan::Table;
 use crate::verify::doubts::{Cause, Causes, Doubts, Evidence, Scope};
 
 /// The number of parents that are remembered for a row, and of ancestors that are examined. A row that has
@@ -53,14 +52,13 @@ pub(crate) async fn cascading_keys<S: SqlStore>(
 }
 
 /// Follows the cascading foreign keys from the tables in which the sink may delete rows.
-pub(crate) async fn link_cascades<S: SqlStore, T: Table>(
+pub(crate) async fn link_cascades<S: SqlStore>(
     tx: &mut S::Tx,
-    tables: &mut [TableModel<T>],
+    tables: &mut [TableModel],
 ) -> Result<(), Failure> {
     let by_name = BTreeMap::from_iter(tables.iter().map(|model| (model.table().display(), model.index)));
-    let deletes = |model: &&TableModel<T>| {
-        model.destination.may_delete || model.causes.0.contains_key(&Cause::CustomSql)
-    };
+    let deletes =
+        |model: &&TableModel| model.destination.may_delete || model.causes.0.contains_key(&Cause::CustomSql);
     let mut pending = Vec::from_iter(tables.iter().filter(deletes).map(|model| model.table().display()));
     let mut visited = BTreeSet::from_iter(pending.clone());
 
@@ -81,7 +79,7 @@ pub(crate) async fn link_cascades<S: SqlStore, T: Table>(
     Ok(())
 }
 
-impl<T: Table> TableModel<T> {
+impl TableModel {
     /// Returns `None` unless the values that records have for the foreign key identify the parent's state.
     fn reference(&self, key: &CascadingKey, parent: &Self) -> Option<Reference> {
         let column = |referenced: &usize| {
@@ -118,8 +116,8 @@ impl<T: Table> TableModel<T> {
 
 /// Returns whether one of these rows, or one of their ancestors, may have been deleted at some time. If a
 /// single record has written all of the referring rows, only the time after `written_by` counts.
-pub(super) fn may_have_been_deleted<T: Table>(
-    tables: &[TableModel<T>],
+pub(super) fn may_have_been_deleted(
+    tables: &[TableModel],
     causes: &[Causes],
     storage: &Storage,
     mut visited: BTreeSet<Vec<u8>>,

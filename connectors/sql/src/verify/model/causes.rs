@@ -5,7 +5,6 @@ use oncesink_mapping::internal::dialect::SqlDialect;
 use oncesink_mapping::internal::statement_access;
 
 use super::TableModel;
-use crate::plan::Table;
 use crate::verify::doubts::Evidence::{Certain, Possible, Untraceable};
 use crate::verify::doubts::{Cause, Causes, Doubts, Evidence, Scope, list};
 use crate::verify::history::length;
@@ -80,7 +79,7 @@ fn message(cause: Cause) -> &'static str {
     }
 }
 
-impl<T: Table> TableModel<T> {
+impl TableModel {
     pub(crate) fn note(&mut self, cause: Cause, scope: Scope, evidence: Evidence, rows_max: Option<u64>) {
         self.causes.add(cause, scope, evidence, rows_max, message(cause));
     }

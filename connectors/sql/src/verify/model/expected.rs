@@ -12,8 +12,8 @@ use super::apply::AppendedRow;
 use super::cascades::may_have_been_deleted;
 use super::key_state::{KeyState, RecordId};
 use super::storage::{EntryKind, EntryRange, Storage};
+use crate::plan::Cell;
 use crate::plan::capability::Class;
-use crate::plan::{Cell, Table};
 use crate::verify::doubts::{Cause, Causes, Doubts, Scope};
 use crate::verify::sources::Sources;
 
@@ -85,10 +85,10 @@ pub(crate) struct ExpectedRow {
 }
 
 /// Reads the expected rows of one table.
-pub(crate) struct ExpectedRows<'e, T> {
-    tables: &'e [TableModel<T>],
+pub(crate) struct ExpectedRows<'e> {
+    tables: &'e [TableModel],
     causes: &'e [Causes],
-    model: &'e TableModel<T>,
+    model: &'e TableModel,
     sources: &'e Sources,
     storage: &'e Storage,
     keys: EntryRange,
@@ -104,9 +104,9 @@ pub(crate) struct ExpectedRows<'e, T> {
     plans_repair: bool,
 }
 
-impl<'e, T: Table> ExpectedRows<'e, T> {
+impl<'e> ExpectedRows<'e> {
     pub(crate) fn new(
-        tables: &'e [TableModel<T>],
+        tables: &'e [TableModel],
         causes: &'e [Causes],
         index: usize,
         sources: &'e Sources,

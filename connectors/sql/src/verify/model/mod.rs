@@ -26,10 +26,10 @@ use crate::plan::{AcceptedValueKind, Table};
 use oncesink_mapping::internal::replica::TableObject;
 
 /// One table of the sink, with what the records so far have shown about it.
-pub(super) struct TableModel<T> {
+pub(super) struct TableModel {
     /// The position of the table among those of the sink.
     pub(super) index: usize,
-    pub(super) destination: DestinationTable<T>,
+    pub(super) destination: DestinationTable,
     pub(super) rules: TableRules,
     /// The triggers and foreign keys. They are read only for a repair.
     pub(super) objects: Vec<TableObject>,
@@ -83,10 +83,10 @@ pub(super) struct RecentChanges {
     pub(super) is_unbounded: bool,
 }
 
-impl<T: Table> TableModel<T> {
+impl TableModel {
     pub(super) fn new(
         index: usize,
-        destination: DestinationTable<T>,
+        destination: DestinationTable,
         mut rules: TableRules,
         sink: &SinkSection,
     ) -> Self {
@@ -127,7 +127,7 @@ impl<T: Table> TableModel<T> {
     /// Returns the key of the table and the other unique indexes whose conflicts are modelled. Notes in
     /// `rules` whether further indexes can cause conflicts.
     fn choose_key(
-        destination: &DestinationTable<T>,
+        destination: &DestinationTable,
         rules: &mut TableRules,
         skips_bad_records: bool,
     ) -> (Vec<usize>, Vec<Vec<usize>>) {
@@ -151,7 +151,7 @@ impl<T: Table> TableModel<T> {
 
     /// Returns which columns keep their first value, and which ones the database fills.
     fn rules_for_columns(
-        destination: &DestinationTable<T>,
+        destination: &DestinationTable,
         rules: &TableRules,
         key: &[usize],
         skips_bad_records: bool,
@@ -179,8 +179,8 @@ impl<T: Table> TableModel<T> {
         }
     }
 
-    pub(super) fn table(&self) -> &T {
-        &self.destination.table
+    pub(super) fn table(&self) -> &dyn Table {
+        &*self.destination.table
     }
 
     /// Returns whether every row that records have written belongs to a key.

@@ -5,9 +5,8 @@ use oncesink_mapping::internal::{ChangeAction, EncodedCell, EncodedRow, RecordKe
 
 use super::TableModel;
 use super::storage::{EntryKind, Storage};
-use crate::plan::Table;
 
-impl<T: Table> TableModel<T> {
+impl TableModel {
     /// Appends the changes that take the place of one. It must be called in the order of the records.
     pub(super) fn resolve_record_key(
         &self,

@@ -13,7 +13,6 @@ use super::TableModel;
 use super::expected::RepairLimits;
 use super::key_state::{KeyState, RecordId};
 use super::storage::{EntryKind, Storage};
-use crate::plan::Table;
 use crate::verify::doubts::{Cause, Doubts};
 
 /// Why the sink has not written a record.
@@ -53,7 +52,7 @@ fn last_offset(offsets: &BTreeMap<usize, i64>, state: &KeyState) -> Option<i64> 
     offsets.iter().map(|(source, offset)| if is_ordered(*source) { *offset } else { i64::MAX }).max()
 }
 
-impl<T: Table> TableModel<T> {
+impl TableModel {
     fn unwritten_key(&self, row: &EncodedRow) -> Option<Vec<u8>> {
         self.key.first()?;
         self.destination.append_key(row, &self.key, EntryKind::Unwritten.prefix(self.index))

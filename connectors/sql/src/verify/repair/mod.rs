@@ -28,7 +28,6 @@ use self::transaction::{cascade_warning, referenced};
 use super::VerifiableDatabase;
 use super::report::SinkReport;
 use super::run::Verification;
-use crate::plan::Table;
 use oncesink_mapping::internal::replica::TableObject;
 
 /// The number of corrections in one transaction, during which the sink has to wait. It is lower if each of

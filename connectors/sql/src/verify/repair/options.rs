@@ -6,7 +6,6 @@ use std::str::FromStr;
 
 use oncesink_engine::TopicPartition;
 
-use crate::plan::Table;
 use crate::verify::VerifiableDatabase;
 use crate::verify::doubts::list;
 use crate::verify::run::Verification;

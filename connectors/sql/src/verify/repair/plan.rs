@@ -36,7 +36,6 @@ use oncesink_mapping::internal::collected::CollectingColumn;
 use super::correction::{Action, Correction, DeleteReason, LOOKALIKES_MAX, TablePlan};
 use super::options::RepairOptions;
 use super::restraint::{Restraint, refusal};
-use crate::plan::Table;
 use crate::verify::doubts::Cause;
 use crate::verify::layout::{ComparisonLayout, Identity};
 use crate::verify::model::{RecordId, RowDoubts, TableModel};
@@ -111,12 +110,7 @@ pub(crate) struct TablePlanner {
 }
 
 impl TablePlanner {
-    pub(crate) fn new<T: Table>(
-        model: &TableModel<T>,
-        sources: &Sources,
-        options: &RepairOptions,
-        room: usize,
-    ) -> Self {
+    pub(crate) fn new(model: &TableModel, sources: &Sources, options: &RepairOptions, room: usize) -> Self {
         let name = model.table().display();
         let partitions = sources.of_topics(&model.destination.topics);
         let has_unreplayed_offsets = |partition: &&SourcePartition| {

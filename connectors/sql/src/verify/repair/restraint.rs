@@ -7,7 +7,6 @@ use oncesink_engine::internal::manual::TABLES_WITHOUT_A_KEY;
 
 use super::correction::CORRECTIONS_MAX;
 use super::options::RepairOptions;
-use crate::plan::Table;
 use crate::verify::doubts::list;
 use crate::verify::model::TableModel;
 use crate::verify::report::VerificationGap;
@@ -61,8 +60,8 @@ impl Restraint {
 }
 
 /// Returns why no row of a table may be changed.
-pub(super) fn refusal<T: Table>(
-    model: &TableModel<T>,
+pub(super) fn refusal(
+    model: &TableModel,
     partitions: &[&SourcePartition],
     options: &RepairOptions,
 ) -> Option<VerificationGap> {

@@ -4,11 +4,12 @@
 //! at most one row, and only if that row still has the values which the statement replaces.
 
 use std::collections::BTreeSet;
+use std::marker::PhantomData;
 
 use super::correction::{Action, Correction, DeleteReason};
 use super::restraint::trigger_warning;
+use crate::plan::AcceptedValueKind;
 use crate::plan::capability::Class;
-use crate::plan::{AcceptedValueKind, Table};
 use crate::verify::VerifiableDatabase;
 use crate::verify::layout::{ComparisonLayout, Identity};
 use crate::verify::model::TableModel;
@@ -23,19 +24,26 @@ pub(super) struct ReversibleStatement {
 }
 
 pub(super) struct StatementBuilder<'s, D: VerifiableDatabase> {
-    pub(super) model: &'s TableModel<D::Table>,
+    pub(super) model: &'s TableModel,
     pub(super) layout: &'s ComparisonLayout,
     has_triggers: bool,
     /// Whether the statements run later, when the rows may have moved to other addresses.
     is_saved: bool,
+    database: PhantomData<fn() -> D>,
 }
 
 impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
-    pub(super) fn new(model: &'s TableModel<D::Table>, layout: &'s ComparisonLayout) -> Self {
-        Self { model, layout, has_triggers: trigger_warning(&model.objects).is_some(), is_saved: false }
+    pub(super) fn new(model: &'s TableModel, layout: &'s ComparisonLayout) -> Self {
+        Self {
+            model,
+            layout,
+            has_triggers: trigger_warning(&model.objects).is_some(),
+            is_saved: false,
+            database: PhantomData,
+        }
     }
 
-    pub(super) fn for_saved_script(model: &'s TableModel<D::Table>, layout: &'s ComparisonLayout) -> Self {
+    pub(super) fn for_saved_script(model: &'s TableModel, layout: &'s ComparisonLayout) -> Self {
         Self { is_saved: true, ..Self::new(model, layout) }
     }
 
@@ -204,14 +212,16 @@ impl<'s, D: VerifiableDatabase> StatementBuilder<'s, D> {
         let table = self.model.table();
         let column = self.index(position);
         match &row[position] {
-            Some(text) if table.class(column) != Some(Class::Integer) => D::has_value(table, column, text),
+            Some(text) if table.class(column) != Some(Class::Integer) => {
+                D::has_value(table.downcast(), column, text)
+            }
             _ => self.equals(row, position),
         }
     }
 
     fn value(&self, row: &Row, position: usize) -> String {
         match &row[position] {
-            Some(text) => D::value_literal(self.model.table(), self.index(position), text),
+            Some(text) => D::value_literal(self.model.table().downcast(), self.index(position), text),
             None => "NULL".to_owned(),
         }
     }

@@ -7,7 +7,7 @@ use crate::batch::order::WriteOrder;
 
 impl NetChange {
     /// Returns whether the delete in `input` can take the place of the changes so far.
-    pub(super) fn can_absorb_delete<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
+    pub(super) fn can_absorb_delete(&self, input: &FoldInput<'_, '_>) -> bool {
         // An earlier delete with a version may leave the row in place, so it cannot stand for this one.
         if self.delete.is_some_and(|delete| delete.has_version) {
             return false;
@@ -17,7 +17,7 @@ impl NetChange {
     }
 
     /// Returns whether the delete in `input` makes `write` unnecessary.
-    fn can_discard_write<T>(&self, input: &FoldInput<'_, '_, T>) -> bool {
+    fn can_discard_write(&self, input: &FoldInput<'_, '_>) -> bool {
         // A delete with a version may leave the row in place, and the write is then still needed.
         if input.row.version.is_some() {
             return false;

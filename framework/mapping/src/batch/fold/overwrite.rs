@@ -10,7 +10,6 @@ use oncesink_engine::Counts;
 use super::{FoldInput, FoldOutcome, MissingRowAction, NetChange, PendingWrite, collapse};
 use crate::batch::order::{OrderRules, WriteOrder};
 use crate::row::groups::{RowGroups, RowPosition};
-use crate::table::column::Table;
 
 /// What the versions of two writes say about the later write.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -44,11 +43,11 @@ impl NetChange {
     /// Folds a `later` write into the `earlier` write of its key, under
     /// [`FoldRule::Last`](super::FoldRule::Last).
     #[inline]
-    pub(super) fn overwrite<T: Table>(
+    pub(super) fn overwrite(
         &mut self,
         earlier: PendingWrite,
         later: PendingWrite,
-        input: &FoldInput<'_, '_, T>,
+        input: &FoldInput<'_, '_>,
         groups: &RowGroups,
         counts: &mut [Counts],
     ) -> FoldOutcome {
@@ -82,11 +81,11 @@ impl NetChange {
     }
 
     #[inline]
-    fn compare_versions<T>(
+    fn compare_versions(
         &self,
         earlier: PendingWrite,
         later: PendingWrite,
-        input: &FoldInput<'_, '_, T>,
+        input: &FoldInput<'_, '_>,
         later_covers_earlier: bool,
     ) -> VersionComparison {
         let earlier_version = self.extras.as_ref().and_then(|extras| extras.version.as_ref());
@@ -109,7 +108,7 @@ impl NetChange {
 
     /// Returns the outcome for two writes that must be kept apart, or `None` if they can be merged.
     #[inline]
-    fn merge_obstacle<T>(&self, pair: &WritePair, input: &FoldInput<'_, '_, T>) -> Option<FoldOutcome> {
+    fn merge_obstacle(&self, pair: &WritePair, input: &FoldInput<'_, '_>) -> Option<FoldOutcome> {
         let moves_past_other_changes = !pair.is_later_outdated && !self.is_directly_before(input);
         if moves_past_other_changes && pair.affects_other_keys {
             return Some(FoldOutcome::NeedsNextPass);
@@ -128,7 +127,7 @@ impl NetChange {
 
     /// Makes the later write the write of this change, and keeps what is still needed of the earlier one.
     #[inline]
-    fn merge<T>(&mut self, pair: &WritePair, input: &FoldInput<'_, '_, T>, groups: &RowGroups) {
+    fn merge(&mut self, pair: &WritePair, input: &FoldInput<'_, '_>, groups: &RowGroups) {
         let WritePair { earlier, later, .. } = *pair;
 
         if input.rules.order == WriteOrder::AllByRecord || self.is_directly_before(input) {
@@ -173,10 +172,10 @@ impl NetChange {
 
 /// Returns whether merging would turn an upsert into a part of an update, which runs no insert triggers.
 #[inline]
-fn would_bypass_insert_triggers<T: Table>(
+fn would_bypass_insert_triggers(
     earlier: PendingWrite,
     later: PendingWrite,
-    input: &FoldInput<'_, '_, T>,
+    input: &FoldInput<'_, '_>,
 ) -> bool {
     earlier.if_missing == MissingRowAction::Reject
         && later.if_missing == MissingRowAction::Insert

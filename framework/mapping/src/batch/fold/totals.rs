@@ -3,7 +3,7 @@
 
 use super::{FoldInput, NetChange};
 use crate::batch::merged_fields::MergedFields;
-use crate::table::column::{Cell, Table};
+use crate::table::column::Cell;
 use crate::value::{self, ColumnReadOptions, DecimalSum, Value};
 
 /// The number of bytes to reserve for an encoded total.
@@ -28,7 +28,7 @@ impl RunningTotal {
 impl NetChange {
     /// Takes in a row's amounts and merged fields. Returns false and changes nothing if either cannot be
     /// combined with the earlier ones.
-    pub(super) fn accumulate<T: Table>(&mut self, input: &FoldInput<'_, '_, T>) -> bool {
+    pub(super) fn accumulate(&mut self, input: &FoldInput<'_, '_>) -> bool {
         let Some(later) = MergedFields::of_row(input.mapping, input.row) else {
             return self.add_amounts(input);
         };
@@ -46,7 +46,7 @@ impl NetChange {
 
     /// Adds a row's amounts to the running totals. Returns false and changes nothing if a total does not fit
     /// its column, because it may still fit once it is added to the stored value.
-    fn add_amounts<T: Table>(&mut self, input: &FoldInput<'_, '_, T>) -> bool {
+    fn add_amounts(&mut self, input: &FoldInput<'_, '_>) -> bool {
         let columns = &input.mapping.merge.sums;
         if !columns.iter().any(|column| input.row.carries(*column)) {
             return true;

@@ -15,23 +15,22 @@ use crate::batch::changes::Changes;
 use crate::batch::equal_keys::EqualKeys;
 use crate::batch::order::{OrderRules, TopicOrder};
 use crate::route::topic::TopicRoutes;
-use crate::table::column::Table;
 
-pub(super) struct CurrentStage<'m, T> {
+pub(super) struct CurrentStage<'m> {
     /// The changes, indexed by target.
-    by_target: Vec<Option<TargetStage<'m, T>>>,
+    by_target: Vec<Option<TargetStage<'m>>>,
     /// The targets that have changes.
     used_targets: Vec<usize>,
     /// The topic of the stage, if it has several table mappings. Such a topic shares no stage with another.
-    multi_mapping_topic: Option<&'m TopicRoutes<T>>,
+    multi_mapping_topic: Option<&'m TopicRoutes>,
     /// The topic of the current records, and its order.
-    order: (Option<&'m TopicRoutes<T>>, TopicOrder),
+    order: (Option<&'m TopicRoutes>, TopicOrder),
     /// The bytes that the batch's first pass reserves, which is usually its only pass. It is zero afterwards.
     first_pass_capacity: usize,
     pub(super) preceding: Preceding,
 }
 
-impl<'m, T: Table> CurrentStage<'m, T> {
+impl<'m> CurrentStage<'m> {
     pub(super) fn new(targets: usize, first_pass_capacity: usize) -> Self {
         let by_target = (0..targets).map(|_| None).collect();
         let preceding = Preceding::default();
@@ -46,7 +45,7 @@ impl<'m, T: Table> CurrentStage<'m, T> {
     }
 
     /// Prepares for the records of a topic, and ends the stage if they cannot share it.
-    pub(super) fn enter_topic(&mut self, topic: &'m TopicRoutes<T>, finished: &mut Vec<(usize, Changes)>) {
+    pub(super) fn enter_topic(&mut self, topic: &'m TopicRoutes, finished: &mut Vec<(usize, Changes)>) {
         if !self.order.0.is_some_and(|current| std::ptr::eq(current, topic)) {
             self.order = (Some(topic), TopicOrder::new(topic));
         }
@@ -73,10 +72,7 @@ impl<'m, T: Table> CurrentStage<'m, T> {
     ///
     /// For example, one record writes a line of an order, and the next deletes the order. In one stage, the
     /// delete would run first, and the line would then have no parent.
-    pub(super) fn must_end_before(
-        &self,
-        pending: &PendingStep<'_, '_, 'm, T>,
-    ) -> Result<bool, Box<BadRecord>> {
+    pub(super) fn must_end_before(&self, pending: &PendingStep<'_, '_, 'm>) -> Result<bool, Box<BadRecord>> {
         if self.by_target[pending.target].as_ref().is_some_and(|stage| stage.must_end_before(pending)) {
             return Ok(true);
         }
@@ -114,11 +110,7 @@ impl<'m, T: Table> CurrentStage<'m, T> {
 
     /// Returns whether a lookup for a step can run before the stage, unless that has changed the step's own
     /// row. With `changes_rows`, it answers for a delete.
-    pub(super) fn can_be_preceded_by(
-        &self,
-        pending: &PendingStep<'_, '_, 'm, T>,
-        changes_rows: bool,
-    ) -> bool {
+    pub(super) fn can_be_preceded_by(&self, pending: &PendingStep<'_, '_, 'm>, changes_rows: bool) -> bool {
         self.used_targets.iter().all(|target| {
             let stage = self.by_target[*target].as_ref();
             stage.is_none_or(|stage| stage.can_be_preceded_by(pending, *target, changes_rows))
@@ -129,7 +121,7 @@ impl<'m, T: Table> CurrentStage<'m, T> {
     #[inline]
     pub(super) fn pass_of_previous_change(
         &self,
-        pending: &PendingStep<'_, '_, 'm, T>,
+        pending: &PendingStep<'_, '_, 'm>,
         equal_keys: &EqualKeys,
     ) -> usize {
         let Some(stage) = &self.by_target[pending.target] else { return 0 };
@@ -147,9 +139,9 @@ impl<'m, T: Table> CurrentStage<'m, T> {
     #[inline]
     pub(super) fn open_pass(
         &mut self,
-        pending: &PendingStep<'_, '_, 'm, T>,
+        pending: &PendingStep<'_, '_, 'm>,
         pass_index: usize,
-    ) -> &mut TargetStage<'m, T> {
+    ) -> &mut TargetStage<'m> {
         let stage = self.by_target[pending.target].get_or_insert_with(|| {
             self.used_targets.push(pending.target);
             TargetStage::new(OrderRules::new(&self.order.1, pending.step.section, pending.mapping))

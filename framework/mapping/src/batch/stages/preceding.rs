@@ -13,7 +13,6 @@ use crate::batch::by_key::BytesMap;
 use crate::batch::changes::{Changes, DELETES_GROUP, RowSearch, RowSet};
 use crate::route::step::{RecordResult, RowAction, StepKind};
 use crate::row::groups::{RowGroup, RowGroups, RowPosition};
-use crate::table::column::Table;
 
 /// The changes that run before the current stage.
 #[derive(Default)]
@@ -35,7 +34,7 @@ struct RowNames {
 }
 
 impl RowNames {
-    fn of<T: Table>(pending: &PendingStep<'_, '_, '_, T>) -> Result<Self, Box<BadRecord>> {
+    fn of(pending: &PendingStep<'_, '_, '_>) -> Result<Self, Box<BadRecord>> {
         let PendingStep { step, row, mapping, target, .. } = *pending;
         let name = |is_key: bool, columns: &[usize]| {
             let mut name = Vec::from((2 * target + usize::from(is_key)).to_be_bytes());
@@ -75,9 +74,9 @@ impl Preceding {
     }
 
     /// Returns the changes of a target that have this search and this lookup, after creating them if necessary.
-    fn changes_for<T: Table>(
+    fn changes_for(
         &mut self,
-        pending: &PendingStep<'_, '_, '_, T>,
+        pending: &PendingStep<'_, '_, '_>,
         search: Option<RowSearch>,
         lookup: Option<Decision>,
     ) -> &mut Changes {
@@ -101,9 +100,9 @@ impl Preceding {
     }
 
     /// Adds a lookup that makes the record need a decision if it finds a row, or else a delete.
-    fn add<T: Table>(
+    fn add(
         &mut self,
-        pending: &PendingStep<'_, '_, '_, T>,
+        pending: &PendingStep<'_, '_, '_>,
         search: Option<RowSearch>,
         lookup: Option<Decision>,
     ) -> RecordResult {
@@ -126,11 +125,7 @@ impl Preceding {
     }
 
     /// Adds the delete of a step, for the rows that agree with it in these columns.
-    fn add_delete<T: Table>(
-        &mut self,
-        pending: &PendingStep<'_, '_, '_, T>,
-        key: Vec<usize>,
-    ) -> RecordResult {
+    fn add_delete(&mut self, pending: &PendingStep<'_, '_, '_>, key: Vec<usize>) -> RecordResult {
         let search = Some(RowSearch { key, spared: Vec::new() });
         if pending.removes_rows {
             return self.add(pending, search, None);
@@ -144,9 +139,9 @@ impl Preceding {
     }
 }
 
-impl<'m, T: Table> StageBuilder<'m, T> {
+impl<'m> StageBuilder<'m> {
     /// Adds the lookup of a step that finds its row by the mapping's key.
-    pub(super) fn add_lookup(&mut self, pending: &PendingStep<'_, '_, 'm, T>) -> RecordResult {
+    pub(super) fn add_lookup(&mut self, pending: &PendingStep<'_, '_, 'm>) -> RecordResult {
         let mut key = pending.row.key(pending.step)?;
         self.equal_keys.replace(pending.target, &mut key);
 
@@ -157,7 +152,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
     }
 
     /// Adds a step whose row has a record key besides its key.
-    pub(super) fn add_step_with_record_key(&mut self, pending: &PendingStep<'_, '_, 'm, T>) -> RecordResult {
+    pub(super) fn add_step_with_record_key(&mut self, pending: &PendingStep<'_, '_, 'm>) -> RecordResult {
         let PendingStep { step, row, mapping, .. } = *pending;
         let names = RowNames::of(pending)?;
 
@@ -219,7 +214,7 @@ impl<'m, T: Table> StageBuilder<'m, T> {
 }
 
 /// Returns the decision that a record needs if the lookup of this step finds a row.
-fn decision_of<T>(pending: &PendingStep<'_, '_, '_, T>) -> Decision {
+fn decision_of(pending: &PendingStep<'_, '_, '_>) -> Decision {
     match pending.step.kind {
         StepKind::LoneTombstone => Decision::LoneTombstone,
         StepKind::Removal => Decision::MovedRow,

@@ -15,7 +15,6 @@ use crate::dialect::mode::Mode;
 use crate::map::mapping::Mapping;
 use crate::route::step::{RowAction, RowStep, StepKind};
 use crate::row::groups::{RowGroups, RowPosition};
-use crate::table::column::Table;
 
 /// The approximate number of bytes of encoded row per byte of Avro or Protobuf.
 const ROW_BYTES_PER_BINARY_BYTE: usize = 2;
@@ -30,9 +29,9 @@ pub(super) enum Overtaken {
 }
 
 /// The changes that the current stage has collected for one target.
-pub(super) struct TargetStage<'m, T> {
+pub(super) struct TargetStage<'m> {
     /// The passes in the order in which they are written. There is at least one.
-    pub(super) passes: Vec<Pass<'m, T>>,
+    pub(super) passes: Vec<Pass<'m>>,
     /// The current pass of each key that has left the first.
     pub(super) pass_of_key: BytesMap<usize>,
     pub(super) rules: OrderRules,
@@ -40,7 +39,7 @@ pub(super) struct TargetStage<'m, T> {
     has_deletes: bool,
 }
 
-impl<'m, T: Table> TargetStage<'m, T> {
+impl<'m> TargetStage<'m> {
     pub(super) fn new(rules: OrderRules) -> Self {
         let passes = Vec::with_capacity(1);
         Self { passes, pass_of_key: BytesMap::default(), rules, has_rows: false, has_deletes: false }
@@ -52,7 +51,7 @@ impl<'m, T: Table> TargetStage<'m, T> {
     pub(super) fn open_pass(
         &mut self,
         index: usize,
-        pending: &PendingStep<'_, '_, 'm, T>,
+        pending: &PendingStep<'_, '_, 'm>,
         first_pass_capacity: &mut usize,
     ) {
         if index == self.passes.len() {
@@ -79,7 +78,7 @@ impl<'m, T: Table> TargetStage<'m, T> {
 
     /// Returns whether a step for the same target cannot join these changes.
     #[inline]
-    pub(super) fn must_end_before(&self, pending: &PendingStep<'_, '_, '_, T>) -> bool {
+    pub(super) fn must_end_before(&self, pending: &PendingStep<'_, '_, '_>) -> bool {
         let PendingStep { step, row, removes_rows, .. } = *pending;
 
         // If a delete can affect rows with other keys, it must run after the earlier records and before the
@@ -95,7 +94,7 @@ impl<'m, T: Table> TargetStage<'m, T> {
     /// the index of these changes.
     pub(super) fn can_be_preceded_by(
         &self,
-        pending: &PendingStep<'_, '_, '_, T>,
+        pending: &PendingStep<'_, '_, '_>,
         target: usize,
         changes_rows: bool,
     ) -> bool {
@@ -116,7 +115,7 @@ impl<'m, T: Table> TargetStage<'m, T> {
     /// Returns whether the result could differ if a step for another target ran before these changes.
     pub(super) fn must_not_be_overtaken(
         &self,
-        pending: &PendingStep<'_, '_, '_, T>,
+        pending: &PendingStep<'_, '_, '_>,
         overtaken: Overtaken,
     ) -> Result<bool, Box<BadRecord>> {
         let PendingStep { step, row, removes_rows, .. } = *pending;
@@ -140,7 +139,7 @@ impl<'m, T: Table> TargetStage<'m, T> {
         // Each event of a route is a removal for the other routes, which must not cost a stage.
         let is_later_target = overtaken == Overtaken::LaterTarget && step.kind != StepKind::Removal;
         // The tables of a pattern are in the order of their names, which says nothing about parents.
-        let pattern = |mapping: &Mapping<T>| mapping.section.table_pattern().map(|pattern| pattern.index);
+        let pattern = |mapping: &Mapping| mapping.section.table_pattern().map(|pattern| pattern.index);
         let is_later_target =
             is_later_target && (pattern(mapping).is_none() || pattern(mapping) != pattern(pass.mapping));
         let may_be_child = || is_later_target || pass.mapping.table.behaviour().may_refer_to(&*mapping.table);
@@ -149,8 +148,8 @@ impl<'m, T: Table> TargetStage<'m, T> {
 }
 
 /// Changes to one target, with at most one change for each key if they are folded.
-pub(super) struct Pass<'m, T> {
-    mapping: &'m Mapping<T>,
+pub(super) struct Pass<'m> {
+    mapping: &'m Mapping,
     /// The encoded rows, grouped by the columns that they have.
     pub(super) groups: RowGroups,
     /// `None` if the rows are not folded by key.
@@ -169,8 +168,8 @@ pub(super) struct Pass<'m, T> {
     examined_part: Option<usize>,
 }
 
-impl<'m, T: Table> Pass<'m, T> {
-    fn new(mapping: &'m Mapping<T>, capacity: usize, clears_versions: bool) -> Self {
+impl<'m> Pass<'m> {
+    fn new(mapping: &'m Mapping, capacity: usize, clears_versions: bool) -> Self {
         Self {
             mapping,
             groups: RowGroups::with_capacity(capacity),
@@ -235,7 +234,7 @@ impl<'m, T: Table> Pass<'m, T> {
     }
 
     /// Returns whether these changes certainly do not affect the row with this key.
-    fn leaves_row_unchanged(&self, mapping: &Mapping<T>, key: &[u8]) -> bool {
+    fn leaves_row_unchanged(&self, mapping: &Mapping, key: &[u8]) -> bool {
         let is_comparable = self.mapping.key == mapping.key
             && mapping.key.iter().all(|column| mapping.table.knows_equal_keys(*column));
         is_comparable
@@ -246,7 +245,7 @@ impl<'m, T: Table> Pass<'m, T> {
 }
 
 /// Estimates the size of the encoded rows for records of this many bytes, from the format of a step's record.
-fn encoded_size<T>(record_bytes: usize, step: &RowStep<'_, '_, T>) -> usize {
+fn encoded_size(record_bytes: usize, step: &RowStep<'_, '_>) -> usize {
     let is_binary = matches!(step.input.record.framed_value(), Ok(Some(_)));
     if is_binary { record_bytes * ROW_BYTES_PER_BINARY_BYTE } else { record_bytes }
 }

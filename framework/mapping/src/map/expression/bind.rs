@@ -14,22 +14,22 @@ use crate::table::column::{AcceptedValueKind, Column, Table};
 
 /// What a mapping with expressions was compiled from.
 #[derive(Debug)]
-pub(crate) struct ExpressionBinding<T> {
+pub(crate) struct ExpressionBinding {
     /// The table as the catalog describes it, without parameter columns.
-    table: Arc<T>,
+    table: Arc<dyn Table>,
     /// The table mapping as the configuration has it.
     section: TableMappingSection,
     /// Each expression, with a description that has one column for each of its parameters.
-    expressions: Arc<[(ParsedExpression, T)]>,
+    expressions: Arc<[(ParsedExpression, Box<dyn Table>)]>,
 }
 
-impl<T: Table> TableFactory<T> {
+impl TableFactory {
     /// Compiles a table mapping for an existing table.
     pub(crate) fn map_table(
         self,
         section: TableMappingSection,
-        table: Arc<T>,
-    ) -> Result<Mapping<T>, Explanation> {
+        table: Arc<dyn Table>,
+    ) -> Result<Mapping, Explanation> {
         let mut mapping = Mapping::compile(section, table)?;
         mapping.table_factory = Some(self);
         Ok(mapping)
@@ -39,9 +39,9 @@ impl<T: Table> TableFactory<T> {
     pub(crate) fn with_expressions(
         self,
         written: TableMappingSection,
-        table: Arc<T>,
-        expressions: Arc<[(ParsedExpression, T)]>,
-    ) -> Result<Mapping<T>, Explanation> {
+        table: Arc<dyn Table>,
+        expressions: Arc<[(ParsedExpression, Box<dyn Table>)]>,
+    ) -> Result<Mapping, Explanation> {
         if expressions.is_empty() {
             return self.map_table(written, table);
         }
@@ -54,10 +54,10 @@ impl<T: Table> TableFactory<T> {
             keys.value.sql.is_none() && (is_column || !is_parameter || keys.value.add)
         });
 
-        let (mut extended, mut compiled) = (self.copy(&table), Vec::new());
+        let (mut extended, mut compiled) = (self.copy(&*table), Vec::new());
         for (expression, parameters) in expressions.iter() {
             let first = extended.columns().len();
-            extended = (self.extended)(&extended, self.copy(parameters));
+            extended = (self.extended)(&*extended, self.copy(&**parameters));
             let columns = extended.columns_mut().ok_or_else(|| expression.mistake(UNSUPPORTED_EXPRESSION))?;
             let computed = &mut columns[expression.column];
             let Column { name, required, .. } = computed.clone();
@@ -79,7 +79,7 @@ impl<T: Table> TableFactory<T> {
             refuse_identifying_column(expression, &written, &*table)?;
         }
 
-        let mut mapping = Mapping::compile(section, Arc::new(extended))?;
+        let mut mapping = Mapping::compile(section, Arc::from(extended))?;
         mapping.merge.expressions = compiled;
         mapping.table_factory = Some(self);
         if let Some(newer) = &written.newer
@@ -97,27 +97,27 @@ impl<T: Table> TableFactory<T> {
     /// Compiles a mapping again, for another description of its table and with other options.
     pub(crate) fn recompile(
         self,
-        mapping: &Mapping<T>,
+        mapping: &Mapping,
         section: TableMappingSection,
-        table: Arc<T>,
-    ) -> Result<Mapping<T>, Explanation> {
+        table: Arc<dyn Table>,
+    ) -> Result<Mapping, Explanation> {
         match &mapping.binding {
             Some(binding) => self.with_expressions(section, table, Arc::clone(&binding.expressions)),
             None => self.map_table(section, table),
         }
     }
 
-    fn copy(self, table: &T) -> T {
+    fn copy(self, table: &dyn Table) -> Box<dyn Table> {
         (self.extended)(table, (self.table)(&DeclaredTable::default()))
     }
 }
 
 /// Rejects an expression for a key column or a version. The records of a batch are folded by these values,
 /// before the database has evaluated anything.
-fn refuse_identifying_column<T: Table>(
+fn refuse_identifying_column(
     expression: &ParsedExpression,
     section: &TableMappingSection,
-    table: &T,
+    table: &dyn Table,
 ) -> Result<(), String> {
     let is_it = |name: &String| section.naming.matches(name, &table.columns()[expression.column].name);
     let uses_primary_key = section.key.is_empty() && section.mode.folds();
@@ -135,9 +135,9 @@ fn refuse_identifying_column<T: Table>(
     )))
 }
 
-impl<T: Table> Mapping<T> {
+impl Mapping {
     /// Returns the table as the catalog describes it, without parameter columns.
-    pub(crate) fn real_table(&self) -> &Arc<T> {
+    pub(crate) fn real_table(&self) -> &Arc<dyn Table> {
         self.binding.as_ref().map_or(&self.table, |binding| &binding.table)
     }
 

@@ -24,9 +24,9 @@ pub(crate) struct ParsedExpression {
 
 impl ParsedExpression {
     /// Parses all expressions of a table mapping. The error is a message for the user.
-    pub(crate) fn all<T: Table>(
+    pub(crate) fn all(
         section: &TableMappingSection,
-        table: &T,
+        table: &dyn Table,
         dialect: &SqlDialect,
     ) -> Result<Vec<Self>, String> {
         let mut all: Vec<Self> = Vec::new();
@@ -44,11 +44,11 @@ impl ParsedExpression {
         Ok(all)
     }
 
-    fn parse<T: Table>(
+    fn parse(
         option: Located<String>,
         sql: &str,
         section: &TableMappingSection,
-        table: &T,
+        table: &dyn Table,
         dialect: &SqlDialect,
     ) -> Result<Self, String> {
         let resolve = |name: &str| {

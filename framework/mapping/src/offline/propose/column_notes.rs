@@ -10,7 +10,7 @@ use oncesink_engine::internal::names;
 const CHANGING_A_TYPE: &str = "to change the type of a column, edit the CREATE TABLE statement. If the table exists \
     and is still empty, drop the column and add it again";
 
-impl<T> ProposalBuilder<'_, '_, T> {
+impl ProposalBuilder<'_, '_> {
     /// Adds the notes, after all columns have their names. `new_table` is `None` if the table exists, in which
     /// case its columns may have other types than the proposed ones.
     pub(super) fn add_column_notes(&mut self, new_table: Option<&str>) {

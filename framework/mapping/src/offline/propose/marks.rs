@@ -4,7 +4,7 @@ use super::ProposalBuilder;
 use super::names::toml_string;
 use crate::dialect::types::ColumnType;
 
-impl<T> ProposalBuilder<'_, '_, T> {
+impl ProposalBuilder<'_, '_> {
     /// Returns the lines of these options.
     pub(super) fn guess_marks(&self) -> String {
         use ColumnType::{Decimal, Double, Integer, LocalTimestamp, WideDecimal};

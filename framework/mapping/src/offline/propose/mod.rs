@@ -35,7 +35,7 @@ use crate::decode::arena::RecordArena;
 use crate::decode::csv::{CsvFormat, CsvHeaderPolicy};
 use crate::dialect::types::ColumnType;
 use crate::replica::source;
-use crate::table::column::{AcceptedValueKind, Column, Table};
+use crate::table::column::{AcceptedValueKind, Column};
 
 /// The number of text columns that fit into a row on every database.
 const COLUMNS_MAX: usize = 180;
@@ -118,8 +118,8 @@ struct ProposedColumn {
 }
 
 /// A proposal that is being built.
-struct ProposalBuilder<'d, 'b, T> {
-    table_factory: &'d TableFactory<T>,
+struct ProposalBuilder<'d, 'b> {
+    table_factory: &'d TableFactory,
     sample: &'d RecordSample<'b>,
     request: &'d ProposalRequest<'d>,
     names: NameAllocator,
@@ -134,8 +134,8 @@ struct ProposalBuilder<'d, 'b, T> {
     notes: Vec<String>,
 }
 
-pub(super) fn propose<T: Table>(
-    table_factory: &TableFactory<T>,
+pub(super) fn propose(
+    table_factory: &TableFactory,
     request: &ProposalRequest<'_>,
     records: &[Record<'_>],
 ) -> Result<TableProposal, String> {
@@ -213,9 +213,9 @@ pub(super) fn propose<T: Table>(
     })
 }
 
-impl<'d, 'b, T: Table> ProposalBuilder<'d, 'b, T> {
+impl<'d, 'b> ProposalBuilder<'d, 'b> {
     fn new(
-        table_factory: &'d TableFactory<T>,
+        table_factory: &'d TableFactory,
         sample: &'d RecordSample<'b>,
         request: &'d ProposalRequest<'d>,
     ) -> Self {

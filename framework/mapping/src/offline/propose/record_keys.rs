@@ -17,7 +17,7 @@ use crate::decode::document::{DocumentDecoder, JsonNode};
 use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::dialect::types::ColumnType;
-use crate::table::column::{AcceptedValueKind, Column, Table};
+use crate::table::column::{AcceptedValueKind, Column};
 use crate::value::is_same;
 
 pub(super) const KEY_COLUMN: &str = "kafka_key";
@@ -25,7 +25,7 @@ pub(super) const KEY_COLUMN: &str = "kafka_key";
 const BIG_ENDIAN: &str = "columns.<column> = { from = \"key\", as = \"big-endian\" } reads a number written \
     by Java's LongSerializer or IntegerSerializer";
 
-impl<T: Table> ProposalBuilder<'_, '_, T> {
+impl ProposalBuilder<'_, '_> {
     /// Adds the column for the whole key. It is binary, and so accepts any key, unless the sample shows a
     /// type.
     pub(super) fn add_key_column(&mut self, records: &[Record<'_>]) {

@@ -14,7 +14,6 @@ use crate::decode::csv::json_number;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
 use crate::dialect::types::ColumnType;
-use crate::table::column::Table;
 use crate::value;
 use crate::value::time_format::TimeFormat;
 
@@ -67,10 +66,7 @@ pub(super) enum StringContent {
     },
 }
 
-pub(super) fn content<T: Table>(
-    table_factory: &TableFactory<T>,
-    field: &SampledField<'_>,
-) -> Option<StringContent> {
+pub(super) fn content(table_factory: &TableFactory, field: &SampledField<'_>) -> Option<StringContent> {
     let name = field.path.last()?;
     let texts: Vec<_> = field.present().map(|node| value::text(node.raw).ok()).collect::<Option<_>>()?;
     if !texts.first()?.contains(|character: char| character.is_ascii_digit()) {
@@ -95,11 +91,7 @@ pub(super) fn content<T: Table>(
 }
 
 /// Returns the type that holds all these texts if they are read with this `time_format`.
-fn time_type<T: Table>(
-    table_factory: &TableFactory<T>,
-    pattern: &str,
-    texts: &[Cow<'_, str>],
-) -> Option<ColumnType> {
+fn time_type(table_factory: &TableFactory, pattern: &str, texts: &[Cow<'_, str>]) -> Option<ColumnType> {
     let format = TimeFormat::try_from(pattern.to_owned()).ok()?;
     let times: Vec<String> = texts.iter().map(|text| format.to_iso(text).ok()).collect::<Option<_>>()?;
     // Every pattern accepts ISO 8601.

@@ -9,13 +9,12 @@ use super::names::{toml_key, toml_string};
 use super::record_keys::KEY_COLUMN;
 use super::{ProposalBuilder, ProposedColumn, option_line};
 use crate::dialect::types::{ColumnType, KEY_LENGTH};
-use crate::table::column::Table;
 
 const MARK_COLUMN: &str = "kafka_tombstone";
 const LACKS_KEYS: &str =
     "Tombstones cannot delete rows by the record key, because some sampled records have no key";
 
-impl<T: Table> ProposalBuilder<'_, '_, T> {
+impl ProposalBuilder<'_, '_> {
     /// Adds the options `mode` and `delete`, after all other columns. A history of change events already has
     /// its mode. The error says how the existing table could take the sampled tombstones.
     pub(super) fn add_mode_and_delete(&mut self, table: &str, records: &[Record<'_>]) -> Result<(), String> {

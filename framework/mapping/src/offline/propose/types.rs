@@ -18,7 +18,6 @@ use crate::decode::schema::{Encoding, LogicalType, Schema};
 use crate::dialect::SqlDialect;
 use crate::dialect::capability::Class;
 use crate::dialect::types::ColumnType;
-use crate::table::column::Table;
 use crate::value::{self, ColumnReadOptions, ConversionError, EpochUnit};
 
 /// The type that is proposed for a column.
@@ -29,7 +28,7 @@ pub(super) struct ProposedType {
     pub(super) remark: Option<String>,
 }
 
-impl<T: Table> TableFactory<T> {
+impl TableFactory {
     /// Chooses a type for a mapping that already exists. The type must not need an `as` option, which the
     /// mapping lacks. `is_marked` says that the mapping lists the column in `guessed_numbers`.
     pub(crate) fn type_of(
@@ -85,8 +84,8 @@ fn declared(field: &SampledField<'_>, writer: ValueProducerKind<'_, '_>) -> Opti
     (types.all(|other| other == first) && field.present().all(|node| node.schema.is_some())).then_some(first)
 }
 
-pub(super) fn choose<T: Table>(
-    table_factory: &TableFactory<T>,
+pub(super) fn choose(
+    table_factory: &TableFactory,
     field: &SampledField<'_>,
     writer: ValueProducerKind<'_, '_>,
 ) -> ProposedType {
@@ -110,8 +109,8 @@ pub(super) fn choose<T: Table>(
 
 /// Like [`choose`], for a column that `guessed_numbers` can guard. Fractions that no decimal type holds then
 /// become doubles instead of text, if that keeps the digits of every sampled number.
-pub(super) fn choose_marked<T: Table>(
-    table_factory: &TableFactory<T>,
+pub(super) fn choose_marked(
+    table_factory: &TableFactory,
     field: &SampledField<'_>,
     writer: ValueProducerKind<'_, '_>,
 ) -> ProposedType {
@@ -167,8 +166,8 @@ fn counts_nanoseconds(node: &JsonNode<'_>) -> bool {
 }
 
 /// Returns a type with room to spare that holds every sampled value, and a comment on it.
-fn widen<T: Table>(
-    table_factory: &TableFactory<T>,
+fn widen(
+    table_factory: &TableFactory,
     field: &SampledField<'_>,
     writer: ValueProducerKind<'_, '_>,
 ) -> (ColumnType, Option<String>) {
@@ -282,8 +281,8 @@ fn time(raw: &str) -> Option<ColumnType> {
 
 /// Returns whether a type takes every sampled value. A character that text cannot hold does not count, because
 /// the only type that holds it would store all other strings with their quotes.
-pub(super) fn takes_all<T: Table>(
-    table_factory: &TableFactory<T>,
+pub(super) fn takes_all(
+    table_factory: &TableFactory,
     type_name: &str,
     field: &SampledField<'_>,
     writer: ValueProducerKind<'_, '_>,
@@ -292,8 +291,8 @@ pub(super) fn takes_all<T: Table>(
 }
 
 /// Returns whether a type takes every sampled value, except for some that have the character U+0000.
-pub(super) fn rejects_null_characters<T: Table>(
-    table_factory: &TableFactory<T>,
+pub(super) fn rejects_null_characters(
+    table_factory: &TableFactory,
     type_name: &str,
     field: &SampledField<'_>,
     writer: ValueProducerKind<'_, '_>,
@@ -304,14 +303,14 @@ pub(super) fn rejects_null_characters<T: Table>(
 }
 
 /// Returns why a type rejects the characters of some sampled values, or `None` if a value has another fault.
-fn tolerated_faults<T: Table>(
-    table_factory: &TableFactory<T>,
+fn tolerated_faults(
+    table_factory: &TableFactory,
     type_name: &str,
     field: &SampledField<'_>,
     writer: ValueProducerKind<'_, '_>,
 ) -> Option<Vec<Reason>> {
     let table = table_factory.table_with_column(type_name);
-    let converter = ColumnConverter::new(&table, 0, ColumnReadOptions::default(), None);
+    let converter = ColumnConverter::new(&*table, 0, ColumnReadOptions::default(), None);
     let arena = RecordArena::default();
     let context = match writer {
         ValueProducerKind::Generic => ConversionContext::generic(&arena),
@@ -327,7 +326,7 @@ fn tolerated_faults<T: Table>(
     let mut reasons = Vec::new();
     for node in field.present() {
         let value = Some(converter.convert(&(*node).into(), context)).filter(|value| !value.is_null())?;
-        if let Err(fault) = converter.encode(&table, 0, &value, &arena, &mut Vec::new()) {
+        if let Err(fault) = converter.encode(&*table, 0, &value, &arena, &mut Vec::new()) {
             reasons.push(is_tolerated(&fault).then_some(fault.reason)?);
         }
     }

@@ -20,7 +20,6 @@ use crate::decode::object::FieldList;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::{Coverage, UnmappedFieldPart, UnmappedFields};
 use crate::route::step::{RowAction, RowStep};
-use crate::table::column::Table;
 
 /// The fields of a built row that have no column.
 #[derive(Clone, Copy)]
@@ -67,9 +66,9 @@ struct IgnoredTopLevel<'b> {
 impl<'b> UnknownFieldCounter<'b> {
     /// Counts the fields of a step whose row has been built.
     #[inline]
-    pub(crate) fn count<'r, T: Table>(
+    pub(crate) fn count<'r>(
         &mut self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         row: impl FnOnce() -> UnknownRowFields<'r, 'b>,
         counts: &mut UnknownFieldCounts,
     ) where
@@ -81,9 +80,9 @@ impl<'b> UnknownFieldCounter<'b> {
     }
 
     #[inline(never)]
-    fn count_written<T: Table>(
+    fn count_written(
         &mut self,
-        step: &RowStep<'_, 'b, T>,
+        step: &RowStep<'_, 'b>,
         row: UnknownRowFields<'_, 'b>,
         counts: &mut UnknownFieldCounts,
     ) {
@@ -108,13 +107,13 @@ impl<'b> UnknownFieldCounter<'b> {
     }
 
     #[inline]
-    fn walk<'w, T: Table>(
+    fn walk<'w>(
         &'w mut self,
-        step: &'w RowStep<'w, 'b, T>,
+        step: &'w RowStep<'w, 'b>,
         value: &'w Document<'b>,
         is_in_row: bool,
         counts: &'w mut UnknownFieldCounts,
-    ) -> Walk<'w, 'b, T> {
+    ) -> Walk<'w, 'b> {
         if self.by_section.len() <= step.section {
             self.by_section.resize_with(step.section + 1, Default::default);
         }
@@ -131,13 +130,13 @@ impl<'b> UnknownFieldCounter<'b> {
 }
 
 /// Counts the fields of one row, or of the value around the rows.
-struct Walk<'w, 'b, T> {
-    search: Search<'w, 'b, T>,
+struct Walk<'w, 'b> {
+    search: Search<'w, 'b>,
     known: &'w mut KnownFields<'b>,
     counts: &'w mut UnknownFieldCounts,
 }
 
-impl<'b, T: Table> Walk<'_, 'b, T> {
+impl<'b> Walk<'_, 'b> {
     fn count_collected(
         &mut self,
         parent: Option<&LinkedPath<'_>>,
@@ -244,7 +243,7 @@ impl<'b, T: Table> Walk<'_, 'b, T> {
     }
 }
 
-impl<'b, T: Table> Search<'_, 'b, T> {
+impl<'b> Search<'_, 'b> {
     /// Returns whether no mapping stores or rejects the unread fields. If several ignore them, the first one
     /// counts them.
     fn counts_ignored_fields(&self) -> bool {
@@ -256,7 +255,7 @@ impl<'b, T: Table> Search<'_, 'b, T> {
         };
         let is_stored = input.mappings().any(|(_, mapping)| mapping.stores_field_at(&path));
 
-        let sees_fields = |mapping: &Mapping<T>| !self.is_in_row || mapping.has_same_rows(own);
+        let sees_fields = |mapping: &Mapping| !self.is_in_row || mapping.has_same_rows(own);
         let owners = || input.mappings().map(|(_, mapping)| mapping).filter(|mapping| sees_fields(mapping));
         !is_stored
             && (self.is_in_row || !input.has_parent())

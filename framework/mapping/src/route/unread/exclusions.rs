@@ -16,10 +16,9 @@ use crate::config::exclusions::{AROUND_ROWS, Root};
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::Coverage;
 use crate::route::step::RowStep;
-use crate::table::column::Table;
 
 /// Returns the sentences that offer `exclude` for the fields of these searches, each after a full stop.
-pub(super) fn advice<T: Table>(step: &RowStep<'_, '_, T>, searches: &[&Search<'_, '_, T>]) -> String {
+pub(super) fn advice(step: &RowStep<'_, '_>, searches: &[&Search<'_, '_>]) -> String {
     let fields =
         || searches.iter().flat_map(|search| search.found.undecided.iter().map(move |path| (search, path)));
     let exact = Vec::from_iter(fields().filter_map(|(search, path)| search.exact_entry(path)));
@@ -29,7 +28,7 @@ pub(super) fn advice<T: Table>(step: &RowStep<'_, '_, T>, searches: &[&Search<'_
 
     let doubt = step.input.doubt;
     let exact = doubt.with_earlier(("exact", step.section), exact);
-    let lasting_entries = |section: usize, mapping: &Mapping<T>| {
+    let lasting_entries = |section: usize, mapping: &Mapping| {
         let unread = fields().filter(|(search, path)| search.is_unread_by(mapping, path));
         let entries = unread.filter_map(|(search, path)| search.lasting_entry(mapping, path));
         doubt.with_earlier(("lasting", section), entries.collect())
@@ -70,9 +69,9 @@ pub(super) fn advice<T: Table>(step: &RowStep<'_, '_, T>, searches: &[&Search<'_
 
 /// Returns the mappings of the topic that can take records without that of a step, and would stop at their
 /// unread fields.
-fn other_takers<'s, T: Table>(step: &RowStep<'s, '_, T>) -> Vec<(usize, &'s Mapping<T>)> {
+fn other_takers<'s>(step: &RowStep<'s, '_>) -> Vec<(usize, &'s Mapping)> {
     let (own, topic) = (step.mapping, step.input.topic);
-    let stops = |other: &Mapping<T>| {
+    let stops = |other: &Mapping| {
         !other.checks_nested_fields
             && other.is_open()
             && !other.stores_whole_value()
@@ -86,7 +85,7 @@ fn other_takers<'s, T: Table>(step: &RowStep<'s, '_, T>) -> Vec<(usize, &'s Mapp
 }
 
 /// Names mappings by their numbers and tables.
-fn describe_mappings<T: Table>(step: &RowStep<'_, '_, T>, sections: &[usize]) -> String {
+fn describe_mappings(step: &RowStep<'_, '_>, sections: &[usize]) -> String {
     let topic = step.input.topic;
     if sections.len() > names::SHOWN && sections.len() == topic.configured_mappings().count() {
         return "every table mapping of the topic".to_owned();
@@ -99,10 +98,10 @@ fn describe_mappings<T: Table>(step: &RowStep<'_, '_, T>, sections: &[usize]) ->
     format!("table {noun} {}", names::list(sections.iter().filter_map(name)))
 }
 
-impl<T: Table> Search<'_, '_, T> {
+impl Search<'_, '_> {
     /// Returns the entry for the field at a path, unless it would empty flattened columns.
     fn exact_entry(&self, path: &[String]) -> Option<String> {
-        let flattens = |mapping: &Mapping<T>| {
+        let flattens = |mapping: &Mapping| {
             mapping.has_same_rows(self.step.mapping)
                 && mapping.section.flatten.as_ref().is_some_and(|by| mapping.flattens(&path.join(by)))
         };
@@ -117,7 +116,7 @@ impl<T: Table> Search<'_, '_, T> {
     }
 
     /// Returns the widest harmless entry of a mapping for the field at a path.
-    fn lasting_entry(&self, mapping: &Mapping<T>, path: &[String]) -> Option<String> {
+    fn lasting_entry(&self, mapping: &Mapping, path: &[String]) -> Option<String> {
         // The field may be the rows under another name, and a wide entry would hide that for good.
         if self.facts().may_have_moved_rows || self.is_beside_position(path) {
             return self.exact_entry(path);
@@ -148,13 +147,13 @@ impl<T: Table> Search<'_, '_, T> {
     }
 
     /// Returns whether `value.*` is harmless in a mapping. It applies to all mappings that take the same value.
-    fn can_exclude_all_around(&self, mapping: &Mapping<T>) -> bool {
+    fn can_exclude_all_around(&self, mapping: &Mapping) -> bool {
         let Some(rows) = mapping.section.rows.as_ref().filter(|rows| !rows.is_empty()) else { return false };
         let stores_object_around_rows = (0..rows.len()).any(|length| {
             mapping.stores_field_at(&Vec::from_iter(rows[..length].iter().map(String::as_str)))
         });
 
-        let sees_other_fields = |other: &Mapping<T>| {
+        let sees_other_fields = |other: &Mapping| {
             !other.section.when.excludes(&mapping.section.when)
                 && other.unknown != UnknownFieldPolicy::Ignore
                 && (!other.has_same_rows(mapping) || other.checks_nested_fields)
@@ -174,7 +173,7 @@ impl<T: Table> Search<'_, '_, T> {
     }
 
     /// Returns whether a mapping would leave the field at a path unread, in a record of the same shape.
-    fn is_unread_by(&self, mapping: &Mapping<T>, path: &[String]) -> bool {
+    fn is_unread_by(&self, mapping: &Mapping, path: &[String]) -> bool {
         if std::ptr::eq(mapping, self.step.mapping) {
             return true;
         }

@@ -18,9 +18,8 @@ use crate::decode::json;
 use crate::map::mapping::UnknownFieldPolicy;
 use crate::map::projection::Coverage;
 use crate::route::step::RowAction;
-use crate::table::column::Table;
 
-impl<'s, 'b, T: Table> Search<'s, 'b, T> {
+impl<'s, 'b> Search<'s, 'b> {
     #[inline]
     pub(super) fn search_hidden_rows(&mut self) {
         let has_position = |rows: &[String]| rows.iter().any(|name| element_index(name).is_some());

@@ -11,7 +11,6 @@ use oncesink_engine::{BadRecord, Reason};
 use super::{Search, exclusions};
 use crate::decode::error::RecordError;
 use crate::route::step::RecordResult;
-use crate::table::column::Table;
 
 /// The paths of the first unread fields. Each list has at most [`names::COLLECTED_MAX`].
 #[derive(Default)]
@@ -29,7 +28,7 @@ impl UnreadFields {
     }
 }
 
-impl<T: Table> Search<'_, '_, T> {
+impl Search<'_, '_> {
     #[inline]
     pub(super) fn reject_unknown_fields(&self) -> RecordResult {
         let rejected = &self.found.rejected;
@@ -56,7 +55,7 @@ impl<T: Table> Search<'_, '_, T> {
 
 /// Notes one doubt about the undecided fields that the searches of a step have found.
 #[inline]
-pub(super) fn note_undecided_fields<T: Table>(searches: [Option<&Search<'_, '_, T>>; 2]) {
+pub(super) fn note_undecided_fields(searches: [Option<&Search<'_, '_>>; 2]) {
     let searches = searches.into_iter().flatten().filter(|search| !search.found.undecided.is_empty());
     let Some(first) = searches.clone().next() else { return };
 
@@ -67,7 +66,7 @@ pub(super) fn note_undecided_fields<T: Table>(searches: [Option<&Search<'_, '_, 
 }
 
 #[cold]
-fn describe<T: Table>(first: &Search<'_, '_, T>, searches: &[&Search<'_, '_, T>]) -> String {
+fn describe(first: &Search<'_, '_>, searches: &[&Search<'_, '_>]) -> String {
     let mapping = first.step.mapping;
     let (cause, fix) = match &mapping.section.rows {
         Some(rows) if first.facts().may_have_moved_rows => {

@@ -24,13 +24,12 @@ use crate::decode::json;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::Coverage;
 use crate::route::step::{RowAction, RowStep};
-use crate::table::column::Table;
 
 /// What holds for all fields of a value. Each fact needs a pass over the value, so it is determined only
 /// once.
-pub(super) struct ValueFacts<'s, T> {
+pub(super) struct ValueFacts<'s> {
     /// Each owner, with its index and with whether the value has rows for it.
-    owners: Vec<(usize, &'s Mapping<T>, bool)>,
+    owners: Vec<(usize, &'s Mapping, bool)>,
     has_rows: bool,
     /// Whether the path in `rows` is missing for every mapping, and not because of a null above it.
     pub(super) may_have_moved_rows: bool,
@@ -42,8 +41,8 @@ pub(super) struct ValueFacts<'s, T> {
     is_cloud_event_of_debezium: bool,
 }
 
-impl<'s, 'b, T: Table> Search<'s, 'b, T> {
-    pub(super) fn facts(&self) -> &ValueFacts<'s, T> {
+impl<'s, 'b> Search<'s, 'b> {
+    pub(super) fn facts(&self) -> &ValueFacts<'s> {
         self.facts.get_or_init(|| {
             let input = self.step.input;
             let object = self.value.object().ok().filter(|_| self.begins_at_value());
@@ -53,7 +52,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
             let owners = self.owners().map(|(section, owner)| (section, owner, input.has_rows_for(owner)));
             let lacks_paths = input.lacks_paths_of_rows();
             let has_rows = input.has_rows();
-            let is_null = |(_, mapping): (usize, &Mapping<T>)| mapping.has_null_rows(self.value);
+            let is_null = |(_, mapping): (usize, &Mapping)| mapping.has_null_rows(self.value);
             ValueFacts {
                 owners: owners.collect(),
                 has_rows,
@@ -125,14 +124,14 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
     /// The columns of a table that does not exist yet are unknown, so they may store anything.
     pub(super) fn is_stored_whole(&self) -> bool {
         let input = self.step.input;
-        let stores_value = |mapping: &Mapping<T>| mapping.stores_whole_value() && input.has_rows_for(mapping);
+        let stores_value = |mapping: &Mapping| mapping.stores_whole_value() && input.has_rows_for(mapping);
 
         input.mappings().any(|(_, mapping)| !mapping.is_open() || stores_value(mapping))
             || (self.is_in_row && self.owners().any(|(_, owner)| owner.stores_whole_row(false)))
     }
 
     /// Redis has no option `unknown_fields`. It ignores single fields, but not a record that lacks its rows.
-    fn ignores(&self, mapping: &Mapping<T>) -> bool {
+    fn ignores(&self, mapping: &Mapping) -> bool {
         let facts = self.facts();
         mapping.unknown == UnknownFieldPolicy::Ignore
             && (!mapping.is_selection() || !facts.may_have_moved_rows)
@@ -143,11 +142,11 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
     }
 
     /// Returns the owners whose own check sees the field, because they leave it to nothing else.
-    fn checking_owners(&self) -> impl Iterator<Item = &'s Mapping<T>> {
+    fn checking_owners(&self) -> impl Iterator<Item = &'s Mapping> {
         let facts = self.facts();
-        let sees_field = move |(section, owner, has_rows): &&(usize, &'s Mapping<T>, bool)| {
+        let sees_field = move |(section, owner, has_rows): &&(usize, &'s Mapping, bool)| {
             let is_left_to_others = || match self.is_in_row {
-                true => RowStep { section: *section, mapping: *owner, ..*self.step }
+                true => RowStep { section: *section, mapping: owner, ..*self.step }
                     .is_field_used_elsewhere(&self.path[0]),
                 false => self.tested_paths().any(|tested| starts_with(&self.path, tested)),
             };
@@ -159,7 +158,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
     }
 
     /// Returns whether an owner's own check rejects or collects a nested or outer field that it sees.
-    fn is_handled_by(&self, owner: &Mapping<T>) -> bool {
+    fn is_handled_by(&self, owner: &Mapping) -> bool {
         match self.is_in_row {
             true => owner.checks_nested_fields || owner.section.adds_columns || owner.flattens(&self.path[0]),
             false => owner.checks_nested_fields || self.facts().is_checked_by_router,
@@ -197,7 +196,7 @@ impl<'s, 'b, T: Table> Search<'s, 'b, T> {
         self.readers().next().is_some() && self.readers().all(|reader| self.ignores(reader))
     }
 
-    fn readers(&self) -> impl Iterator<Item = &'s Mapping<T>> {
+    fn readers(&self) -> impl Iterator<Item = &'s Mapping> {
         let mappings = self.step.input.mappings().map(|(_, mapping)| mapping);
         mappings.filter(|mapping| self.coverage_by(mapping, &self.path[..1]) != Coverage::None)
     }

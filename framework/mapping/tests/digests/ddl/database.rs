@@ -4,7 +4,7 @@ use std::marker::PhantomData;
 
 use async_trait::async_trait;
 use oncesink_engine::{Batch, Failure, SinkError, Written};
-use oncesink_mapping::internal::offline::{self, DeclaredTable, TableFactory};
+use oncesink_mapping::internal::offline::{self, DeclarableTable, DeclaredTable, TableFactory};
 use oncesink_mapping::internal::sink::StoredOffsetRow;
 use oncesink_mapping::plan::{RecordPosition, Table, TableMappingSection, TableName, TopicMappings};
 use oncesink_mapping::statement::Statement;
@@ -14,7 +14,7 @@ use crate::transcript::EchoTable;
 
 /// Selects the SQL that a [`Serverless`] database speaks.
 pub(super) trait Speaks: Send + Sync + 'static {
-    const FACTORY: TableFactory<EchoTable>;
+    const FACTORY: TableFactory;
     const REQUIRES_PRIMARY_KEY: bool;
 }
 
@@ -22,7 +22,7 @@ pub(super) struct Serverless<S>(PhantomData<S>);
 
 #[async_trait]
 impl<S: Speaks> Database for Serverless<S> {
-    const TABLE_FACTORY: TableFactory<EchoTable> = S::FACTORY;
+    const TABLE_FACTORY: TableFactory = S::FACTORY;
     /// The only table of the database, if it exists.
     type Tx = Option<DeclaredTable>;
     type Table = EchoTable;
@@ -34,7 +34,7 @@ impl<S: Speaks> Database for Serverless<S> {
         _: &str,
         _: &TableMappingSection,
     ) -> Result<EchoTable, SinkError> {
-        Ok(EchoTable::new(tx.as_ref().unwrap()))
+        Ok(EchoTable::declared(tx.as_ref().unwrap()))
     }
 
     async fn vacancy(tx: &mut Self::Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {

@@ -33,8 +33,7 @@ static HERON: SqlDialect = {
 struct Heron;
 
 impl Speaks for Heron {
-    const FACTORY: TableFactory<EchoTable> =
-        TableFactory { dialect: &HERON, table: EchoTable::new, extended: EchoTable::extended };
+    const FACTORY: TableFactory = TableFactory::new::<EchoTable>(&HERON);
     const REQUIRES_PRIMARY_KEY: bool = true;
 }
 

@@ -156,11 +156,7 @@ struct Bundled<const NTH: usize>;
 
 impl<const NTH: usize> Speaks for Bundled<NTH> {
     const REQUIRES_PRIMARY_KEY: bool = matches!(Target::ALL[NTH], Target::Mysql);
-    const FACTORY: TableFactory<EchoTable> = TableFactory {
-        dialect: Target::ALL[NTH].dialect(),
-        table: EchoTable::new,
-        extended: EchoTable::extended,
-    };
+    const FACTORY: TableFactory = TableFactory::new::<EchoTable>(Target::ALL[NTH].dialect());
 }
 
 async fn compare<const NTH: usize>() {
