@@ -21,17 +21,19 @@ use super::row_size::RowSizeRules;
 use super::tables::{DIALECT, filled, row};
 use crate::error_numbers::{ER_NO_SUCH_TABLE, ER_TABLEACCESS_DENIED_ERROR, ER_TOO_BIG_ROWSIZE};
 
+/// See [`Dialect::cascading_keys`].
+pub(super) const CASCADING_KEYS: &str =
+    "SELECT k.TABLE_SCHEMA, k.TABLE_NAME, k.CONSTRAINT_NAME, k.COLUMN_NAME, k.REFERENCED_COLUMN_NAME
+       FROM information_schema.KEY_COLUMN_USAGE k
+       LEFT JOIN information_schema.REFERENTIAL_CONSTRAINTS r USING (CONSTRAINT_SCHEMA, TABLE_NAME, CONSTRAINT_NAME)
+      WHERE CAST(CONCAT(k.REFERENCED_TABLE_SCHEMA, '.', k.REFERENCED_TABLE_NAME) AS BINARY) = $1
+        AND COALESCE(r.DELETE_RULE, '') NOT IN ('RESTRICT', 'NO ACTION')";
+
 #[async_trait]
 impl SqlTransaction for ControlTransaction {
-    const DIALECT: Dialect = DIALECT;
-
-    const CASCADING_KEYS: Option<&'static str> = Some(
-        "SELECT k.TABLE_SCHEMA, k.TABLE_NAME, k.CONSTRAINT_NAME, k.COLUMN_NAME, k.REFERENCED_COLUMN_NAME
-           FROM information_schema.KEY_COLUMN_USAGE k
-           LEFT JOIN information_schema.REFERENTIAL_CONSTRAINTS r USING (CONSTRAINT_SCHEMA, TABLE_NAME, CONSTRAINT_NAME)
-          WHERE CAST(CONCAT(k.REFERENCED_TABLE_SCHEMA, '.', k.REFERENCED_TABLE_NAME) AS BINARY) = $1
-            AND COALESCE(r.DELETE_RULE, '') NOT IN ('RESTRICT', 'NO ACTION')",
-    );
+    fn dialect(&self) -> &'static Dialect {
+        &DIALECT
+    }
 
     fn names(&self) -> Arc<OwnTableNames> {
         Self::names(self)
@@ -147,7 +149,7 @@ impl SqlTransaction for ControlTransaction {
         Ok(created.map(|created| table_id(&created, &columns.unwrap_or_default())))
     }
 
-    fn advice(failure: &Failure) -> Option<&'static str> {
+    fn advice(&self, failure: &Failure) -> Option<&'static str> {
         failure.has_cause(FailureCause::ErrorNumber(ER_TOO_BIG_ROWSIZE)).then_some(FEWER_COLUMNS)
     }
 }

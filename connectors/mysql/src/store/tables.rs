@@ -50,6 +50,7 @@ pub(super) const DIALECT: Dialect = Dialect {
             .into_iter()
             .any(|number| failure.has_cause(oncesink_engine::internal::FailureCause::ErrorNumber(number)))
     },
+    cascading_keys: Some(super::sql_transaction::CASCADING_KEYS),
 };
 
 pub(super) const MIGRATIONS: &Migrations = &Migrations {
@@ -65,7 +66,7 @@ oncesink_sql::operator_methods!(Mysql, MIGRATIONS);
 impl Mysql {
     /// Returns a script with which a DBA can create oncesink's tables. It does not connect.
     pub fn print(&self) -> String {
-        format!("{}COMMIT;\n", offsets::migration_text::<ControlTransaction>(&self.names, MIGRATIONS))
+        format!("{}COMMIT;\n", offsets::migration_text(&DIALECT, &self.names, MIGRATIONS))
     }
 
     /// Returns the script for a DBA, followed by the grants for our account. Only the server knows which host
@@ -101,6 +102,7 @@ impl Mysql {
 impl SqlStore for Mysql {
     type Transaction = ControlTransaction;
 
+    const DIALECT: &'static Dialect = &DIALECT;
     const INBOX: InboxSql = inbox::SQL;
     const COMMITS_DDL: bool = true;
 

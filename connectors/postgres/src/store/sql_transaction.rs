@@ -41,22 +41,24 @@ const TABLE_ID: &str = "
       FROM pg_catalog.pg_namespace n JOIN pg_catalog.pg_class c ON c.relnamespace = n.oid
      WHERE starts_with($1, n.nspname::text || '.') AND c.relname = substr($1, length(n.nspname::text) + 2)::name";
 
+/// See [`Dialect::cascading_keys`].
+pub(super) const CASCADING_KEYS: &str =
+    "SELECT n.nspname::text, c.relname::text, k.conname::text, a.attname::text, b.attname::text
+       FROM pg_catalog.pg_class p JOIN pg_catalog.pg_namespace pn ON pn.oid = p.relnamespace
+       JOIN pg_catalog.pg_constraint k
+         ON k.confrelid = p.oid OR k.confrelid IN (SELECT relid FROM pg_catalog.pg_partition_tree(p.oid))
+       JOIN pg_catalog.pg_class c ON c.oid = k.conrelid JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+      CROSS JOIN unnest(k.conkey, k.confkey) AS u (child, parent)
+       JOIN pg_catalog.pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = u.child
+       JOIN pg_catalog.pg_attribute b ON b.attrelid = k.confrelid AND b.attnum = u.parent
+      WHERE pn.nspname || '.' || p.relname = $1 AND k.confdeltype IN ('c', 'n', 'd')
+        AND (k.conparentid = 0 OR (k.confrelid = p.oid AND NOT c.relispartition))";
+
 #[async_trait]
 impl SqlTransaction for ControlTransaction {
-    const DIALECT: Dialect = DIALECT;
-
-    const CASCADING_KEYS: Option<&'static str> = Some(
-        "SELECT n.nspname::text, c.relname::text, k.conname::text, a.attname::text, b.attname::text
-           FROM pg_catalog.pg_class p JOIN pg_catalog.pg_namespace pn ON pn.oid = p.relnamespace
-           JOIN pg_catalog.pg_constraint k
-             ON k.confrelid = p.oid OR k.confrelid IN (SELECT relid FROM pg_catalog.pg_partition_tree(p.oid))
-           JOIN pg_catalog.pg_class c ON c.oid = k.conrelid JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-          CROSS JOIN unnest(k.conkey, k.confkey) AS u (child, parent)
-           JOIN pg_catalog.pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = u.child
-           JOIN pg_catalog.pg_attribute b ON b.attrelid = k.confrelid AND b.attnum = u.parent
-          WHERE pn.nspname || '.' || p.relname = $1 AND k.confdeltype IN ('c', 'n', 'd')
-            AND (k.conparentid = 0 OR (k.confrelid = p.oid AND NOT c.relispartition))",
-    );
+    fn dialect(&self) -> &'static Dialect {
+        &DIALECT
+    }
 
     fn names(&self) -> Arc<OwnTableNames> {
         Self::names(self)

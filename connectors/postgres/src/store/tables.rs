@@ -38,6 +38,7 @@ pub(super) const DIALECT: Dialect = Dialect {
     plain_columns: "topic::text AS topic, partition_id::integer AS partition_id, last_offset::bigint AS last_offset",
     lost_race: |failure| failure.sql_state.as_deref() == Some("23505"),
     may_not_create: |failure| failure.sql_state.as_deref() == Some("42501"),
+    cascading_keys: Some(super::sql_transaction::CASCADING_KEYS),
 };
 
 pub(super) const MIGRATIONS: &Migrations = &Migrations {
@@ -58,8 +59,7 @@ impl Postgres {
     /// Fails if it must connect and cannot.
     pub async fn print(&self) -> Result<String, Failure> {
         let names = self.resolve_table_names().await?;
-        let mut text =
-            format!("BEGIN;\n\n{}", offsets::migration_text::<ControlTransaction>(&names, MIGRATIONS));
+        let mut text = format!("BEGIN;\n\n{}", offsets::migration_text(&DIALECT, &names, MIGRATIONS));
         let servers = url::servers(&self.config, self.group())?;
         if let Some(server) = servers.first() {
             let _ = write!(text, "\n{}", check::grants(&names, server.get_username()));
@@ -73,6 +73,7 @@ impl Postgres {
 impl SqlStore for Postgres {
     type Transaction = ControlTransaction;
 
+    const DIALECT: &'static Dialect = &DIALECT;
     const INBOX: InboxSql = inbox::SQL;
 
     fn group(&self) -> &str {

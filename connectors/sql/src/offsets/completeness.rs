@@ -13,20 +13,20 @@ use oncesink_engine::store::Mark;
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::write_event;
-use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
+use super::{CHUNK, OwnTables, QueryParameter, SqlTransaction};
 use crate::bookkeeping::COMPLETENESS_SINCE;
 
 /// See [`oncesink_engine::store::Store::note_complete`].
-pub async fn note_complete(store: &impl SqlStore, marks: &[Mark]) -> Result<(), Failure> {
+pub(super) async fn note_complete(store: &dyn OwnTables, marks: &[Mark]) -> Result<(), Failure> {
     let mut transaction = store.begin_write().await?;
-    if has_completeness_table(&mut transaction).await? {
+    if has_completeness_table(&mut *transaction).await? {
         let mut marks: Vec<&Mark> = marks.iter().collect();
         marks.sort_by_key(|mark| &mark.topic);
         for marks in marks.chunks(CHUNK) {
             let topics = TopicParameters::new(store.group(), marks.iter().map(|mark| &*mark.topic));
-            topics.lock(&mut transaction).await?;
-            for (time, reached) in reached(&mut transaction, &topics, marks).await? {
-                TopicParameters::new(store.group(), reached).set(&mut transaction, Some(time)).await?;
+            topics.lock(&mut *transaction).await?;
+            for (time, reached) in reached(&mut *transaction, &topics, marks).await? {
+                TopicParameters::new(store.group(), reached).set(&mut *transaction, Some(time)).await?;
             }
         }
     }
@@ -34,17 +34,21 @@ pub async fn note_complete(store: &impl SqlStore, marks: &[Mark]) -> Result<(), 
 }
 
 /// See [`oncesink_engine::internal::store::BuiltInStore::accept_gap`].
-pub async fn accept_gap(store: &impl SqlStore, place: &TopicPartition, reason: &str) -> Result<(), Failure> {
+pub(super) async fn accept_gap(
+    store: &dyn OwnTables,
+    place: &TopicPartition,
+    reason: &str,
+) -> Result<(), Failure> {
     let mut transaction = store.begin_write().await?;
-    clear_completeness(store, &mut transaction, &place.topic).await?;
-    write_event(store, &mut transaction, place, &EventKind::DamageAccepted.with_reason(reason)).await?;
+    clear_completeness(store, &mut *transaction, &place.topic).await?;
+    write_event(store, &mut *transaction, place, &EventKind::DamageAccepted.with_reason(reason)).await?;
     store.finish(transaction).await
 }
 
 /// Clears the completeness time of a topic that is being started, or whose offsets an operator has reset.
-pub(super) async fn clear_completeness<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+pub(super) async fn clear_completeness(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     topic: &str,
 ) -> Result<(), Failure> {
     if has_completeness_table(transaction).await? {
@@ -57,9 +61,12 @@ pub(super) async fn clear_completeness<S: SqlStore>(
 
 /// Returns whether the schema version has the completeness table. The result is not cached, because `migrate`
 /// may run while a sink is running.
-pub(super) async fn has_completeness_table<T: SqlTransaction>(transaction: &mut T) -> Result<bool, Failure> {
+pub(super) async fn has_completeness_table(transaction: &mut dyn SqlTransaction) -> Result<bool, Failure> {
     let names = transaction.names();
-    let query = format!("SELECT version FROM @migrations@ WHERE {} AND version = $2", T::DIALECT.same_table);
+    let query = format!(
+        "SELECT version FROM @migrations@ WHERE {} AND version = $2",
+        transaction.dialect().same_table
+    );
     let found = transaction.fetch(&query, &[names.table.as_str().into(), COMPLETENESS_SINCE.into()]).await?;
     Ok(!found.is_empty())
 }
@@ -67,7 +74,7 @@ pub(super) async fn has_completeness_table<T: SqlTransaction>(transaction: &mut 
 /// Returns the topics whose marks have been reached, grouped by time. Stuck and refused partitions do not
 /// count, because their offsets may belong to another log.
 async fn reached<'m>(
-    transaction: &mut impl SqlTransaction,
+    transaction: &mut dyn SqlTransaction,
     topics: &TopicParameters<'_>,
     marks: &[&'m Mark],
 ) -> Result<BTreeMap<i64, Vec<&'m str>>, Failure> {
@@ -112,11 +119,11 @@ impl<'v> TopicParameters<'v> {
     }
 
     /// Locks the completeness rows of the topics, after inserting any that are missing.
-    async fn lock<T: SqlTransaction>(&self, transaction: &mut T) -> Result<(), Failure> {
+    async fn lock(&self, transaction: &mut dyn SqlTransaction) -> Result<(), Failure> {
         let insert = format!(
             "INSERT INTO @completeness@ (consumer_group, topic) VALUES {} {}",
             self.each(|nth| format!("($1, ${nth})")),
-            (T::DIALECT.on_conflict_keep)("topic")
+            (transaction.dialect().on_conflict_keep)("topic")
         );
         transaction.execute(&insert, &self.0).await?;
         let lock =
@@ -124,7 +131,7 @@ impl<'v> TopicParameters<'v> {
         transaction.fetch(&lock, &self.0).await.map(drop)
     }
 
-    async fn set(&self, transaction: &mut impl SqlTransaction, time: Option<i64>) -> Result<(), Failure> {
+    async fn set(&self, transaction: &mut dyn SqlTransaction, time: Option<i64>) -> Result<(), Failure> {
         let values = [&self.0[..], &[QueryParameter::Int(time)]].concat();
         let update =
             format!("UPDATE @completeness@ SET until_ms = ${} WHERE {}", values.len(), self.condition());

@@ -18,22 +18,22 @@ use oncesink_engine::{Failure, TopicPartition};
 
 use super::completeness::accept_gap;
 use super::summary::EventSummary;
-use super::{EventQuery, SqlStore, SqlTransaction, copies, operator, pause, recent_events};
+use super::{EventQuery, OwnTables, copies, operator, pause, recent_events};
 
 /// Implements the pause, resume and event operations for a store with SQL tables.
-pub struct SqlOperatorControls<'s, S>(pub &'s S);
+pub struct SqlOperatorControls<'s>(pub &'s dyn OwnTables);
 
-impl<S: SqlStore> SqlOperatorControls<'_, S> {
+impl SqlOperatorControls<'_> {
     async fn summary(&self) -> Result<EventSummary, Failure> {
         let mut transaction = self.0.begin_read().await?;
-        let events = self.0.summaries().events(&mut transaction, Some(self.0.group())).await?;
+        let events = self.0.summaries().events(&mut *transaction, Some(self.0.group())).await?;
         self.0.finish(transaction).await?;
         Ok(events)
     }
 }
 
 #[async_trait]
-impl<S: SqlStore> DeadLetterRangeSource for SqlOperatorControls<'_, S> {
+impl DeadLetterRangeSource for SqlOperatorControls<'_> {
     async fn dead_letter_ranges(&self) -> Result<HashMap<TopicPartition, i64>, Failure> {
         let query = |kinds: &[EventKind]| EventQuery::of(kinds).group(self.0.group());
         let mut ranges = HashMap::new();
@@ -53,7 +53,7 @@ impl<S: SqlStore> DeadLetterRangeSource for SqlOperatorControls<'_, S> {
 }
 
 #[async_trait]
-impl<S: SqlStore> OperatorControls for SqlOperatorControls<'_, S> {
+impl OperatorControls for SqlOperatorControls<'_> {
     async fn events(&self, filter: &EventFilter, limit: usize) -> Result<Vec<StoredEvent>, Failure> {
         recent_events(self.0, filter, limit).await
     }

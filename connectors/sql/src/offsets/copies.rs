@@ -12,12 +12,12 @@ use super::completeness::clear_completeness;
 use super::events::write_moves;
 use super::operator::{LOCK_TIMEOUT, RecordTimes, lock_topic, reset_within, update_topic_id};
 use super::statement::verbatim;
-use super::{QueryParameter, Session, SqlStore, SqlTransaction};
+use super::{OwnTables, QueryParameter, Session};
 
 /// Gives the offset rows of a topic the name of its copy and resets them, in one transaction. They replace
 /// any rows that this name has.
-pub(super) async fn move_to_copy<S: SqlStore>(
-    store: &S,
+pub(super) async fn move_to_copy(
+    store: &dyn OwnTables,
     original: &OriginalOffsets,
     reset: &ResetRequest<'_>,
     epochs: LeaderEpochs,
@@ -28,31 +28,31 @@ pub(super) async fn move_to_copy<S: SqlStore>(
     // The record of the original topic stays, and gets the id of the copy. A process on the old cluster can
     // then neither register that topic again nor add partitions to it.
     let retired = TopicIdentity { name: original.topic.clone(), ..reset.topic.clone() };
-    update_topic_id(store, &mut transaction, &retired).await?;
-    let stored = lock_topic(store, &mut transaction, &original.topic).await?;
-    let replaced = lock_topic(store, &mut transaction, copy).await?;
+    update_topic_id(store, &mut *transaction, &retired).await?;
+    let stored = lock_topic(store, &mut *transaction, &original.topic).await?;
+    let replaced = lock_topic(store, &mut *transaction, copy).await?;
     original.require_unchanged(stored, copy, replaced)?;
 
     if *original.topic != *copy {
         let (reason, removals) = original.removals(reset);
-        write_moves(store, &mut transaction, &EventKind::Reset.with_reason(&reason), &removals).await?;
+        write_moves(store, &mut *transaction, &EventKind::Reset.with_reason(&reason), &removals).await?;
 
         let delete = "DELETE FROM @offsets@ WHERE consumer_group = $1 AND topic = $2";
         transaction.execute(delete, &[store.group().into(), copy.into()]).await?;
         let rename = "UPDATE @offsets@ SET topic = $3 WHERE consumer_group = $1 AND topic = $2";
         transaction.execute(rename, &[store.group().into(), (&*original.topic).into(), copy.into()]).await?;
-        clear_completeness(store, &mut transaction, &original.topic).await?;
+        clear_completeness(store, &mut *transaction, &original.topic).await?;
     }
 
     let guards = ResetGuards::default().with_epochs(epochs);
-    let moves = reset_within(store, &mut transaction, reset, &guards, RecordTimes::Keep).await?;
+    let moves = reset_within(store, &mut *transaction, reset, &guards, RecordTimes::Keep).await?;
     store.finish(transaction).await?;
     Ok(moves)
 }
 
 /// Returns whether a table may have rows at or beyond the new offsets of some partitions of one topic.
-pub async fn has_rows_at_reused_offsets<S: SqlStore>(
-    store: &S,
+pub async fn has_rows_at_reused_offsets(
+    store: &dyn OwnTables,
     key: &OffsetKey,
     moves: &[OffsetMove],
 ) -> Result<bool, Failure> {

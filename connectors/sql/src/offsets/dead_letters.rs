@@ -85,7 +85,7 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
              WHERE {PARTITION} AND record_offset >= {from} AND record_offset < {to} {}
              ORDER BY record_offset
              LIMIT {limit}",
-            (S::Transaction::DIALECT.milliseconds)("last_seen"),
+            (S::DIALECT.milliseconds)("last_seen"),
             conditions(selection, &mut values)
         );
 
@@ -115,7 +115,7 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
              FROM @dead_letters@
              WHERE {PARTITION} AND record_offset IN ({})
              ORDER BY record_offset",
-            (S::Transaction::DIALECT.milliseconds)("record_timestamp"),
+            (S::DIALECT.milliseconds)("record_timestamp"),
             list(offsets)
         );
         let content = |row: ResultRow| {
@@ -209,7 +209,7 @@ impl<S: SqlStore> DeadLetterStore for SqlDeadLetterStore<'_, S> {
 impl<S: SqlStore> ReplayOperations<S::Tx> for SqlDeadLetterStore<'_, S> {
     async fn lock(&self, tx: &mut S::Tx, place: &TopicPartition) -> Result<Option<OffsetHistory>, Failure> {
         let row = S::fetch(tx, &format!("{} @lock@", offset_query()), &self.partition(place)).await?;
-        history(&row, &self.history_events(place).read_in(&mut Session::<S>::Rows(tx)).await?)
+        history(&row, &self.history_events(place).read_in(&mut Session::with_rows::<S>(tx)).await?)
     }
 
     async fn prepare_stop(

@@ -8,7 +8,7 @@ use oncesink_engine::store::EventRow;
 use oncesink_engine::store::operator_rules::OffsetMove;
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::{CHUNK, Dialect, QueryParameter, ResultRow, Session, SqlStore, SqlTransaction};
+use super::{CHUNK, Dialect, OwnTables, QueryParameter, ResultRow, Session, SqlStore, SqlTransaction};
 
 const INSERT: &str =
     "INSERT INTO @events@ (who, consumer_group, topic, partition_id, kind, old_offset, new_offset, reason)";
@@ -88,27 +88,24 @@ impl EventQuery {
     }
 
     /// Runs the query in an open transaction.
-    pub(super) async fn read<T: SqlTransaction>(
+    pub(super) async fn read(
         self,
-        transaction: &mut T,
+        transaction: &mut dyn SqlTransaction,
     ) -> Result<Vec<LoggedEvent>, Failure> {
-        let (query, values) = select(&T::DIALECT, &self.filter, &self.conditions, "id");
+        let (query, values) = select(transaction.dialect(), &self.filter, &self.conditions, "id");
         logged_events(&transaction.fetch(&query, &values).await?)
     }
 
     /// Runs the query in a session.
-    pub(crate) async fn read_in<S: SqlStore>(
-        self,
-        session: &mut Session<'_, S>,
-    ) -> Result<Vec<LoggedEvent>, Failure> {
-        let (query, values) = select(&S::Transaction::DIALECT, &self.filter, &self.conditions, "id");
+    pub(crate) async fn read_in(self, session: &mut Session<'_>) -> Result<Vec<LoggedEvent>, Failure> {
+        let (query, values) = select(session.dialect(), &self.filter, &self.conditions, "id");
         logged_events(&session.fetch(&query, &values).await?)
     }
 
     /// Runs the query in a transaction of its own.
-    pub(super) async fn read_from<S: SqlStore>(self, store: &S) -> Result<Vec<LoggedEvent>, Failure> {
+    pub(super) async fn read_from(self, store: &dyn OwnTables) -> Result<Vec<LoggedEvent>, Failure> {
         let mut transaction = store.begin_read().await?;
-        let events = self.read(&mut transaction).await?;
+        let events = self.read(&mut *transaction).await?;
         store.finish(transaction).await?;
         Ok(events)
     }
@@ -134,13 +131,13 @@ fn logged_events(rows: &[ResultRow]) -> Result<Vec<LoggedEvent>, Failure> {
 
 /// Returns the latest `limit` events that the filter selects, the newest first. It needs only SELECT on
 /// `oncesink_events`, and is not limited to the store's own consumer group.
-pub(super) async fn recent_events<S: SqlStore>(
-    store: &S,
+pub(super) async fn recent_events(
+    store: &dyn OwnTables,
     filter: &EventFilter,
     limit: usize,
 ) -> Result<Vec<StoredEvent>, Failure> {
     let order = format!("id DESC LIMIT {}", i64::try_from(limit).unwrap_or(i64::MAX));
-    let (statement, values) = select(&S::Transaction::DIALECT, filter, &[], &order);
+    let (statement, values) = select(store.dialect(), filter, &[], &order);
     let mut transaction = store.begin_read().await?;
     let rows = transaction.fetch(&statement, &values).await?;
     store.finish(transaction).await?;
@@ -149,8 +146,8 @@ pub(super) async fn recent_events<S: SqlStore>(
 
 /// Does the same as [`recent_events`] for a range of IDs, in an open transaction. It leaves out new fields,
 /// because a single record can have enough of them to displace all other events.
-pub(super) async fn recent_events_in<T: SqlTransaction>(
-    transaction: &mut T,
+pub(super) async fn recent_events_in(
+    transaction: &mut dyn SqlTransaction,
     group: Option<&str>,
     ids: IdRange,
     limit: usize,
@@ -159,13 +156,14 @@ pub(super) async fn recent_events_in<T: SqlTransaction>(
     let mut conditions = ids.conditions();
     conditions.push(format!("e.kind <> '{}'", EventKind::NewField.name()));
 
-    let (statement, values) = select(&T::DIALECT, &filter, &conditions, &format!("id DESC LIMIT {limit}"));
+    let (statement, values) =
+        select(transaction.dialect(), &filter, &conditions, &format!("id DESC LIMIT {limit}"));
     transaction.fetch(&statement, &values).await?.iter().map(event).collect()
 }
 
 /// Returns the ID of the event that precedes this many latest ones, or 0 if there is none.
 pub(super) async fn id_before_latest(
-    transaction: &mut impl SqlTransaction,
+    transaction: &mut dyn SqlTransaction,
     latest: usize,
 ) -> Result<i64, Failure> {
     let query = format!("SELECT id FROM @events@ ORDER BY id DESC LIMIT 1 OFFSET {latest}");
@@ -230,7 +228,7 @@ fn event(row: &ResultRow) -> Result<StoredEvent, Failure> {
 
 /// Returns the events that say why an offset row could not be claimed since its last change, the oldest first.
 pub(super) async fn failed_claims(
-    transaction: &mut impl SqlTransaction,
+    transaction: &mut dyn SqlTransaction,
     group: Option<&str>,
     ids: IdRange,
 ) -> Result<Vec<LoggedEvent>, Failure> {
@@ -244,9 +242,9 @@ pub(super) async fn failed_claims(
 }
 
 /// Writes an event that has no offsets.
-pub(super) async fn write_event<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+pub(super) async fn write_event(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     place: &TopicPartition,
     event: &Event,
 ) -> Result<(), Failure> {
@@ -254,9 +252,9 @@ pub(super) async fn write_event<S: SqlStore>(
 }
 
 /// Like [`write_event`], for any consumer group.
-pub(super) async fn write_event_of_group<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+pub(super) async fn write_event_of_group(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     group: &str,
     place: &TopicPartition,
     event: &Event,
@@ -294,9 +292,9 @@ pub(super) async fn write_moves_with_rows<S: SqlStore>(
 }
 
 /// Writes an event for each partition moved.
-pub(super) async fn write_moves<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+pub(super) async fn write_moves(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     event: &Event,
     moves: &[OffsetMove],
 ) -> Result<(), Failure> {
@@ -309,7 +307,7 @@ pub(super) async fn write_moves<S: SqlStore>(
 }
 
 /// See [`oncesink_engine::store::Store::record`]. A caller may use a kind of its own.
-pub async fn record(store: &impl SqlStore, event: &EventRow) -> Result<(), Failure> {
+pub async fn record(store: &dyn OwnTables, event: &EventRow) -> Result<(), Failure> {
     let moves = [OffsetMove { place: event.place.clone(), old: event.old_offset, new: event.new_offset }];
     let (statement, values) = insert(store.who(), store.group(), event.kind, &event.reason, &moves);
     let mut transaction = store.begin_write().await?;

@@ -11,7 +11,7 @@ use oncesink_engine::{Failure, TopicPartition};
 
 use super::completeness::has_completeness_table;
 use super::events::{EventQuery, write_moves_with_rows};
-use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
+use super::{CHUNK, OwnTables, QueryParameter, SqlStore, SqlTransaction};
 
 /// See [`oncesink_engine::store::Store::note_first_rows`].
 pub async fn note_first_rows<S: SqlStore>(
@@ -48,17 +48,17 @@ pub async fn note_first_rows<S: SqlStore>(
 }
 
 /// See [`oncesink_engine::internal::store::BuiltInStore::stored_times`].
-pub async fn stored_times<S: SqlStore>(store: &S, place: &TopicPartition) -> Result<StoredTimes, Failure> {
+pub async fn stored_times(store: &dyn OwnTables, place: &TopicPartition) -> Result<StoredTimes, Failure> {
     let mut transaction = store.begin_read().await?;
     let mut times = StoredTimes::default();
 
     // Without that table, a first load would never be seen to end.
-    if has_completeness_table(&mut transaction).await? {
+    if has_completeness_table(&mut *transaction).await? {
         let query = format!(
             "SELECT c.until_ms, {} FROM @completeness@ AS c
              JOIN @offsets@ AS o ON o.consumer_group = c.consumer_group AND o.topic = c.topic
              WHERE c.consumer_group = $1 AND c.topic = $2 AND o.partition_id = $3",
-            (S::Transaction::DIALECT.milliseconds)("o.record_timestamp")
+            (store.dialect().milliseconds)("o.record_timestamp")
         );
         let values = [store.group().into(), (&*place.topic).into(), place.partition.into()];
         if let Some(row) = transaction.fetch(&query, &values).await?.first() {
@@ -66,7 +66,7 @@ pub async fn stored_times<S: SqlStore>(store: &S, place: &TopicPartition) -> Res
         }
 
         if times.complete_until.is_none() {
-            times.first_rows = first_rows(&mut transaction, store.group(), &place.topic).await?;
+            times.first_rows = first_rows(&mut *transaction, store.group(), &place.topic).await?;
         }
     }
 
@@ -75,7 +75,7 @@ pub async fn stored_times<S: SqlStore>(store: &S, place: &TopicPartition) -> Res
 }
 
 async fn first_rows(
-    transaction: &mut impl SqlTransaction,
+    transaction: &mut dyn SqlTransaction,
     group: &str,
     topic: &str,
 ) -> Result<BTreeMap<i32, i64>, Failure> {

@@ -91,7 +91,7 @@ impl<S: SqlStore> SqlInbox<'_, S> {
         transaction: &mut S::Transaction,
         topics: &[&str],
     ) -> Result<Option<i64>, Failure> {
-        let now = (S::Transaction::DIALECT.milliseconds)("@now@");
+        let now = (S::DIALECT.milliseconds)("@now@");
         let query = format!(
             "SELECT topic, until_ms, {now} FROM @completeness@ WHERE consumer_group = $1 AND until_ms IS NOT NULL"
         );

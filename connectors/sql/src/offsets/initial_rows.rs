@@ -9,29 +9,29 @@ use oncesink_engine::internal::tables::TargetTable;
 
 use super::events::write_event;
 use super::statement::verbatim;
-use super::{SqlStore, SqlTransaction};
+use super::{OwnTables, SqlTransaction};
 
 /// Counting stops after this many rows, so that a large table does not delay the start.
 const COUNTED_MAX: i64 = 1_000_000;
 const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Counts the rows of a table, unless another process has begun to write the topic.
-pub(super) async fn record<S: SqlStore>(store: &S, topic: &str, table: &TargetTable) -> Result<(), Failure> {
+pub(super) async fn record(store: &dyn OwnTables, topic: &str, table: &TargetTable) -> Result<(), Failure> {
     let (mut transaction, event) = count(store, table).await?;
 
     let started =
         "SELECT topic FROM @topics@ WHERE consumer_group = $1 AND topic = $2 AND partition_count > 0";
     if transaction.fetch(started, &[store.group().into(), topic.into()]).await?.is_empty() {
-        write_event(store, &mut transaction, &PauseScope::Topic(topic.into()).stored(), &event).await?;
+        write_event(store, &mut *transaction, &PauseScope::Topic(topic.into()).stored(), &event).await?;
     }
     store.finish(transaction).await
 }
 
 /// Counts the rows of a table in a new transaction, which the caller must finish.
-pub(super) async fn count<S: SqlStore>(
-    store: &S,
+pub(super) async fn count(
+    store: &dyn OwnTables,
     table: &TargetTable,
-) -> Result<(S::Transaction, Event), Failure> {
+) -> Result<(Box<dyn SqlTransaction>, Event), Failure> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     let mut count = 0;
     if let Some(name) = &table.sql {

@@ -7,13 +7,10 @@ use oncesink_engine::internal::store::pauses::PauseScope;
 use oncesink_engine::internal::tables::RecordedKeys;
 
 use super::events::{EventQuery, write_event};
-use super::{Session, SqlStore};
+use super::{OwnTables, Session};
 
 /// Returns the keys that a group has recorded.
-pub(crate) async fn read<S: SqlStore>(
-    session: &mut Session<'_, S>,
-    group: &str,
-) -> Result<RecordedKeys, Failure> {
+pub(crate) async fn read(session: &mut Session<'_>, group: &str) -> Result<RecordedKeys, Failure> {
     let mut recorded = RecordedKeys::default();
     for logged in EventQuery::of(&[EventKind::TableKeys]).group(group).read_in(session).await? {
         let Event::TableKeys(keys) = logged.event else {
@@ -29,14 +26,14 @@ pub(crate) async fn read<S: SqlStore>(
 }
 
 /// Records the keys of each topic, unless they are already recorded.
-pub(super) async fn record<S: SqlStore>(store: &S, keys: Vec<(String, TableKeys)>) -> Result<(), Failure> {
+pub(super) async fn record(store: &dyn OwnTables, keys: Vec<(String, TableKeys)>) -> Result<(), Failure> {
     let mut transaction = store.begin_write().await?;
-    let recorded = read(&mut Session::<S>::Locked(&mut transaction), store.group()).await?;
+    let recorded = read(&mut Session::Locked(&mut *transaction), store.group()).await?;
 
     for (topic, keys) in keys {
         if !recorded.contains(&topic, &keys) {
             let place = PauseScope::Topic(topic.into()).stored();
-            write_event(store, &mut transaction, &place, &Event::TableKeys(keys)).await?;
+            write_event(store, &mut *transaction, &place, &Event::TableKeys(keys)).await?;
         }
     }
     store.finish(transaction).await

@@ -18,37 +18,37 @@ use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::{EventQuery, write_event};
 use super::members::{self, TablesInUse};
-use super::{Session, SqlStore, SqlTransaction, keys, new_fields, table_owners};
+use super::{OwnTables, Session, SqlTransaction, keys, new_fields, table_owners};
 
 /// The lock timeout for DDL. It is short, because all other users of the table queue up behind a waiting
 /// ALTER TABLE.
 const LOCK_MAX: Duration = Duration::from_secs(2);
 
 /// Implements [`Tables`] for a store with SQL tables.
-pub struct SqlManagedTables<'s, S>(pub &'s S);
+pub struct SqlManagedTables<'s>(pub &'s dyn OwnTables);
 
-impl<S: SqlStore> SqlManagedTables<'_, S> {
-    async fn used(&self, transaction: &mut S::Transaction) -> Result<Vec<(String, String)>, Failure> {
-        let in_use = TablesInUse::read(&mut Session::<S>::Locked(transaction), Some(self.0.group())).await?;
+impl SqlManagedTables<'_> {
+    async fn used(&self, transaction: &mut dyn SqlTransaction) -> Result<Vec<(String, String)>, Failure> {
+        let in_use = TablesInUse::read(&mut Session::Locked(transaction), Some(self.0.group())).await?;
         Ok(in_use.pairs().map(|(topic, table)| (topic.clone(), table.clone())).collect())
     }
 }
 
 #[async_trait]
-impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
+impl Tables for SqlManagedTables<'_> {
     async fn alter(&self, alteration: &TableAlteration) -> Result<(), Failure> {
         let mut transaction = self.0.begin_with_lock_timeout(LOCK_MAX).await?;
         transaction.lock_name(&alteration.table).await?;
         if alteration.creates
-            && self.used(&mut transaction).await?.iter().any(|(_, table)| *table == alteration.table)
+            && self.used(&mut *transaction).await?.iter().any(|(_, table)| *table == alteration.table)
         {
             return self.0.finish(transaction).await;
         }
-        transaction.script(&alteration.sql).await.map_err(|mut failure| {
-            let advice = S::Transaction::advice(&failure);
+        if let Err(mut failure) = transaction.script(&alteration.sql).await {
+            let advice = transaction.advice(&failure);
             failure.message.extend(advice.map(|advice| format!("; {advice}")));
-            failure
-        })?;
+            return Err(failure);
+        }
         self.0.finish(transaction).await?;
         tracing::info!("ran {}", alteration.line());
         Ok(())
@@ -60,14 +60,14 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
 
     async fn in_use(&self) -> Result<Vec<(String, String)>, Failure> {
         let mut transaction = self.0.begin_read().await?;
-        let used = self.used(&mut transaction).await?;
+        let used = self.used(&mut *transaction).await?;
         self.0.finish(transaction).await?;
         Ok(used)
     }
 
     async fn membership(&self) -> Result<Membership, Failure> {
         let mut transaction = self.0.begin_read().await?;
-        let membership = members::read(&mut Session::<S>::Locked(&mut transaction), self.0.group()).await?;
+        let membership = members::read(&mut Session::Locked(&mut *transaction), self.0.group()).await?;
         self.0.finish(transaction).await?;
         Ok(membership)
     }
@@ -107,7 +107,7 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
 
     async fn recorded_keys(&self) -> Result<RecordedKeys, Failure> {
         let mut transaction = self.0.begin_read().await?;
-        let recorded = keys::read(&mut Session::<S>::Locked(&mut transaction), self.0.group()).await?;
+        let recorded = keys::read(&mut Session::Locked(&mut *transaction), self.0.group()).await?;
         self.0.finish(transaction).await?;
         Ok(recorded)
     }
@@ -130,7 +130,7 @@ impl<S: SqlStore> Tables for SqlManagedTables<'_, S> {
             // The event concerns the whole topic, and every topic has partition 0.
             let place = TopicPartition::new(topic.as_str(), 0);
             let kind = if *exists { EventKind::TableUsed } else { EventKind::TableDropped };
-            write_event(self.0, &mut transaction, &place, &kind.with_reason(table)).await?;
+            write_event(self.0, &mut *transaction, &place, &kind.with_reason(table)).await?;
         }
         self.0.finish(transaction).await
     }

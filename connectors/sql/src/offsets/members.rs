@@ -8,7 +8,7 @@ use oncesink_engine::internal::store::pauses::PauseScope;
 use oncesink_engine::{Class, Failure, TopicPartition};
 
 use super::events::{EventQuery, write_event};
-use super::{Session, SqlStore, history, initial_rows, keys};
+use super::{OwnTables, Session, history, initial_rows, keys};
 
 /// The tables that are in use, by consumer group and topic.
 #[derive(Default)]
@@ -16,10 +16,7 @@ pub(super) struct TablesInUse(BTreeMap<(String, String), BTreeSet<String>>);
 
 impl TablesInUse {
     /// Reads the tables of one consumer group, or of all.
-    pub(super) async fn read<S: SqlStore>(
-        session: &mut Session<'_, S>,
-        group: Option<&str>,
-    ) -> Result<Self, Failure> {
+    pub(super) async fn read(session: &mut Session<'_>, group: Option<&str>) -> Result<Self, Failure> {
         let query = EventQuery::of(&[EventKind::TableUsed, EventKind::TableDropped]).group(group);
 
         let mut in_use = Self::default();
@@ -35,10 +32,7 @@ impl TablesInUse {
     }
 
     /// Reads the tables of all groups, but only if some offset row has a pattern.
-    pub(super) async fn of_patterns<S: SqlStore>(
-        session: &mut Session<'_, S>,
-        has_patterns: bool,
-    ) -> Result<Self, Failure> {
+    pub(super) async fn of_patterns(session: &mut Session<'_>, has_patterns: bool) -> Result<Self, Failure> {
         if has_patterns { Self::read(session, None).await } else { Ok(Self::default()) }
     }
 
@@ -57,10 +51,7 @@ impl TablesInUse {
 }
 
 /// See [`Tables::membership`](oncesink_engine::tables::Tables::membership).
-pub(crate) async fn read<S: SqlStore>(
-    session: &mut Session<'_, S>,
-    group: &str,
-) -> Result<Membership, Failure> {
+pub(crate) async fn read(session: &mut Session<'_>, group: &str) -> Result<Membership, Failure> {
     let mut membership = Membership { keys: keys::read(session, group).await?, ..Membership::default() };
     for (topic, table) in TablesInUse::read(session, Some(group)).await?.pairs() {
         membership.in_use.entry(table.clone()).or_default().insert(topic.clone());
@@ -78,7 +69,7 @@ pub(crate) async fn read<S: SqlStore>(
 }
 
 /// See [`Tables::join`](oncesink_engine::tables::Tables::join).
-pub(super) async fn join<S: SqlStore>(store: &S, tables: &[JoiningTable]) -> Result<(), Failure> {
+pub(super) async fn join(store: &dyn OwnTables, tables: &[JoiningTable]) -> Result<(), Failure> {
     let mut counts = Vec::new();
     for joining in tables {
         counts.push(if joining.counts_rows { count(store, joining).await? } else { None });
@@ -86,7 +77,7 @@ pub(super) async fn join<S: SqlStore>(store: &S, tables: &[JoiningTable]) -> Res
 
     // If another process has written rows before they were counted, it has recorded the table by now.
     let mut transaction = store.begin_write().await?;
-    let in_use = TablesInUse::read(&mut Session::<S>::Locked(&mut transaction), Some(store.group())).await?;
+    let in_use = TablesInUse::read(&mut Session::Locked(&mut *transaction), Some(store.group())).await?;
     let in_use = BTreeSet::from_iter(in_use.pairs());
 
     for (JoiningTable { topic, table, .. }, count) in tables.iter().zip(counts) {
@@ -96,19 +87,19 @@ pub(super) async fn join<S: SqlStore>(store: &S, tables: &[JoiningTable]) -> Res
 
         // The count may include the rows of another topic that has joined the table meanwhile.
         if let Some(count) = count.filter(|_| in_use.iter().all(|(_, name)| **name != table.name)) {
-            write_event(store, &mut transaction, &PauseScope::Topic(topic.as_str().into()).stored(), &count)
+            write_event(store, &mut *transaction, &PauseScope::Topic(topic.as_str().into()).stored(), &count)
                 .await?;
         }
 
         // The event concerns the whole topic, and every topic has partition 0.
         let place = TopicPartition::new(topic.as_str(), 0);
-        write_event(store, &mut transaction, &place, &EventKind::TableUsed.with_reason(&table.name)).await?;
+        write_event(store, &mut *transaction, &place, &EventKind::TableUsed.with_reason(&table.name)).await?;
     }
     store.finish(transaction).await
 }
 
 /// Returns the event with the number of rows in a table, unless they cannot be counted.
-async fn count<S: SqlStore>(store: &S, joining: &JoiningTable) -> Result<Option<Event>, Failure> {
+async fn count(store: &dyn OwnTables, joining: &JoiningTable) -> Result<Option<Event>, Failure> {
     let counted = async {
         let (transaction, event) = initial_rows::count(store, &joining.table).await?;
         store.finish(transaction).await.map(|()| event)

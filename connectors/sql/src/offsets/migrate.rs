@@ -14,8 +14,9 @@ use oncesink_engine::internal::store::OffsetsTableProblem;
 use oncesink_engine::store::operator_rules::OffsetMeaning;
 use oncesink_engine::{Class, Failure};
 
+use super::Dialect;
 use super::events::adoption_statement;
-use super::{OwnTableNames, QueryParameter, SqlStore, SqlTransaction};
+use super::{OwnTableNames, OwnTables, QueryParameter, SqlTransaction};
 use crate::bookkeeping::{self, ExistingOffsetsTable, Migrations};
 
 /// How long a migration waits for the locks of another migration or of a writer.
@@ -24,27 +25,27 @@ pub(super) const LOCK_TIMEOUT: Duration = Duration::from_secs(15);
 /// A pseudo-version that marks an adoption whose rows have not been copied yet.
 const ADOPTING: i32 = 0;
 
-/// Returns the versions that have not been applied yet. It does not report dropped tables, although [`apply`]
+/// Returns the versions that have not been applied yet. It does not report dropped tables, although `apply`
 /// recreates them.
-pub async fn pending(store: &impl SqlStore, migrations: &Migrations) -> Result<Vec<i32>, Failure> {
+pub async fn pending(store: &dyn OwnTables, migrations: &Migrations) -> Result<Vec<i32>, Failure> {
     let mut transaction = store.begin_read().await?;
-    let applied = versions(&mut transaction).await?;
+    let applied = versions(&mut *transaction).await?;
     store.finish(transaction).await?;
     Ok(migrations.versions.iter().map(|(version, _)| *version).filter(|v| !applied.contains(v)).collect())
 }
 
 /// Applies the pending migrations and recreates dropped tables. Returns one line for each action. Several
 /// processes may call this at once, and it is safe to repeat after an interruption.
-pub async fn apply<S: SqlStore>(
-    store: &S,
+pub(super) async fn apply(
+    store: &dyn OwnTables,
     migrations: &Migrations,
     adopt: Option<OffsetMeaning>,
 ) -> Result<Vec<String>, Failure> {
     let mut transaction = store.begin_migration(LOCK_TIMEOUT).await?;
     transaction.lock_migrations().await?;
     let names = transaction.names();
-    let done = apply_within(store, &mut transaction, migrations, adopt).await.map_err(|mut failure| {
-        if !(S::Transaction::DIALECT.may_not_create)(&failure) {
+    let done = apply_within(store, &mut *transaction, migrations, adopt).await.map_err(|mut failure| {
+        if !(store.dialect().may_not_create)(&failure) {
             return failure;
         }
         failure.class = Class::Fatal;
@@ -62,9 +63,9 @@ pub async fn apply<S: SqlStore>(
     Ok(done)
 }
 
-async fn apply_within<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+async fn apply_within(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     migrations: &Migrations,
     adopt: Option<OffsetMeaning>,
 ) -> Result<Vec<String>, Failure> {
@@ -109,8 +110,8 @@ async fn apply_within<S: SqlStore>(
 
 /// Makes sure that the name of the offsets table is free or belongs to oncesink. For an adoption, returns the
 /// meaning of the offsets and the new name of the table to copy them from.
-async fn prepare_adoption<T: SqlTransaction>(
-    transaction: &mut T,
+async fn prepare_adoption(
+    transaction: &mut dyn SqlTransaction,
     migrations: &Migrations,
     adopt: Option<OffsetMeaning>,
     applied: &[i32],
@@ -121,10 +122,12 @@ async fn prepare_adoption<T: SqlTransaction>(
     let meaning = match (interrupted_adoption(&names, applied), adopt) {
         (Some(interrupted), None) => return Err(Failure::fatal(interrupted)),
         (Some(_), Some(meaning)) => meaning,
-        (None, _) => match (present.needs_rename(&names.display(), T::DIALECT.form, adopt)?, adopt) {
-            (true, Some(meaning)) => meaning,
-            _ => return Ok(None),
-        },
+        (None, _) => {
+            match (present.needs_rename(&names.display(), transaction.dialect().form, adopt)?, adopt) {
+                (true, Some(meaning)) => meaning,
+                _ => return Ok(None),
+            }
+        }
     };
 
     let Some(old) = names.before.clone() else {
@@ -149,15 +152,15 @@ async fn prepare_adoption<T: SqlTransaction>(
 
 /// Copies the rows of an adopted table with an event for each, and removes the adoption marker. Returns the
 /// number of rows.
-async fn copy_adopted_rows<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+async fn copy_adopted_rows(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     old: &str,
     meaning: OffsetMeaning,
 ) -> Result<u64, Failure> {
     let names = transaction.names();
     transaction.checkpoint().await?;
-    let source = format!("(SELECT {} FROM @adopted@) AS r", S::Transaction::DIALECT.plain_columns);
+    let source = format!("(SELECT {} FROM @adopted@) AS r", store.dialect().plain_columns);
     let key = [store.group().into(), meaning.shortfall().into()];
     let rows = format!(
         "INSERT INTO @offsets@ (consumer_group, topic, partition_id, last_offset)
@@ -168,8 +171,7 @@ async fn copy_adopted_rows<S: SqlStore>(
     let events = adoption_statement(&source);
     let reason = format!("{}: {meaning}", names.shown(old));
     transaction.execute(&events, &[&key[..], &[store.who().into(), reason.as_str().into()]].concat()).await?;
-    let end =
-        format!("DELETE FROM @migrations@ WHERE {} AND version = $2", S::Transaction::DIALECT.same_table);
+    let end = format!("DELETE FROM @migrations@ WHERE {} AND version = $2", store.dialect().same_table);
     transaction.execute(&end, &[names.table.as_str().into(), ADOPTING.into()]).await?;
     Ok(copied)
 }
@@ -180,49 +182,52 @@ pub fn interrupted_adoption(names: &OwnTableNames, applied: &[i32]) -> Option<St
 }
 
 /// Records a version as applied, unless it is already recorded.
-async fn record_version<T: SqlTransaction>(transaction: &mut T, version: i32) -> Result<(), Failure> {
+async fn record_version(transaction: &mut dyn SqlTransaction, version: i32) -> Result<(), Failure> {
     let names = transaction.names();
     let statement = format!(
         "INSERT INTO @migrations@ (offsets_table, version) VALUES ($1, $2) {}",
-        (T::DIALECT.on_conflict_keep)("version")
+        (transaction.dialect().on_conflict_keep)("version")
     );
     transaction.execute(&statement, &[names.table.as_str().into(), version.into()]).await?;
     transaction.checkpoint().await
 }
 
 /// Returns all migrations as one script that a DBA can apply.
-pub fn migration_text<T: SqlTransaction>(names: &OwnTableNames, migrations: &Migrations) -> String {
+pub fn migration_text(dialect: &Dialect, names: &OwnTableNames, migrations: &Migrations) -> String {
     let mut text = names.fill(migrations.bookkeeping);
-    let table = (T::DIALECT.text)(&names.table);
+    let table = (dialect.text)(&names.table);
     for (version, template) in migrations.versions {
         let _ = write!(
             text,
             "\n{}\nINSERT INTO {} (offsets_table, version) VALUES ({table}, {version}) {};\n",
             names.fill(template),
             names.migrations,
-            (T::DIALECT.on_conflict_keep)("version")
+            (dialect.on_conflict_keep)("version")
         );
     }
     text
 }
 
 /// Returns the recorded versions, including the marker of an unfinished adoption.
-pub async fn versions<T: SqlTransaction>(transaction: &mut T) -> Result<Vec<i32>, Failure> {
+pub async fn versions(transaction: &mut dyn SqlTransaction) -> Result<Vec<i32>, Failure> {
     if !exists(transaction, bookkeeping::VERSIONS).await? {
         return Ok(Vec::new());
     }
     let names = transaction.names();
-    let query = format!("SELECT version FROM @migrations@ WHERE {} ORDER BY version", T::DIALECT.same_table);
+    let query = format!(
+        "SELECT version FROM @migrations@ WHERE {} ORDER BY version",
+        transaction.dialect().same_table
+    );
     let rows = transaction.fetch(&query, &[QueryParameter::from(names.table.as_str())]).await?;
     rows.iter().map(|row| row.small(0)).collect()
 }
 
-async fn exists<T: SqlTransaction>(transaction: &mut T, table: &str) -> Result<bool, Failure> {
+async fn exists(transaction: &mut dyn SqlTransaction, table: &str) -> Result<bool, Failure> {
     Ok(!transaction.columns(table).await?.is_empty())
 }
 
 /// Classifies the table that has the name of the offsets table by its columns.
-pub async fn present<T: SqlTransaction>(transaction: &mut T) -> Result<ExistingOffsetsTable, Failure> {
+pub async fn present(transaction: &mut dyn SqlTransaction) -> Result<ExistingOffsetsTable, Failure> {
     let names = transaction.names();
     let columns = transaction.columns(&names.table).await?;
     if columns.is_empty() {

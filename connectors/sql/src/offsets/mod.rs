@@ -8,6 +8,9 @@
 mod store;
 pub use store::{SqlStore, SqlTransaction};
 
+mod own_tables;
+pub use own_tables::OwnTables;
+
 mod statement;
 pub use statement::{Dialect, OwnTableNames, QueryParameter, ResultRow, ResultValue, fill};
 
@@ -41,10 +44,13 @@ pub mod managed;
 mod migrate;
 pub mod optional_table;
 
+mod boxed;
 mod methods;
 mod shared_methods;
 
-pub use self::completeness::{accept_gap, note_complete};
+pub use self::boxed::{
+    accept_gap, apply, note_complete, note_epochs, register, reset, resume, skip, status, survey, take_over,
+};
 pub use self::controls::SqlOperatorControls;
 pub use self::copies::has_rows_at_reused_offsets;
 pub use self::dead_letters::SqlDeadLetterStore;
@@ -52,16 +58,13 @@ use self::events::recent_events;
 pub use self::events::record;
 pub(crate) use self::events::{EventQuery, write_event_with_rows};
 pub use self::first_rows::{note_first_rows, stored_times};
-pub use self::migrate::{apply, interrupted_adoption, migration_text, pending, present, versions};
-pub use self::operator::{reset, resume, skip, take_over};
-pub use self::partition_state::{forward, let_go, note_epochs, note_state};
+pub use self::migrate::{interrupted_adoption, migration_text, pending, present, versions};
+pub use self::partition_state::{forward, let_go, note_state};
 pub use self::rows::{group_identities, rows, state_reason, stored_identities};
 pub(crate) use self::session::Session;
-pub use self::status::status;
 pub use self::summary::Summaries;
-pub use self::survey::survey;
 pub use self::table_owners::table_id;
-pub use self::topics::{recorded, register};
+pub use self::topics::recorded;
 
 /// The maximum number of partitions or topics in one statement.
 const CHUNK: usize = 200;

@@ -13,15 +13,15 @@ use oncesink_engine::internal::store::events::{Event, EventKind};
 use oncesink_engine::internal::store::pauses::PauseScope;
 use oncesink_engine::internal::unknown_fields::{FieldNames, RecentField, TopicField};
 
+use super::OwnTables;
 use super::events::{EventQuery, LoggedEvent, write_event};
-use super::{SqlStore, SqlTransaction};
 
 /// It is short, because the transaction occupies a connection that the writers may need.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 const DAY_MS: i64 = 86_400_000;
 
 /// See [`Tables::record_new_fields`](oncesink_engine::tables::Tables::record_new_fields).
-pub(super) async fn record<S: SqlStore>(store: &S, fields: &[TopicField]) -> Result<(), Failure> {
+pub(super) async fn record(store: &dyn OwnTables, fields: &[TopicField]) -> Result<(), Failure> {
     let query = || EventQuery::of(&[EventKind::NewField]).group(store.group());
 
     // After a restart, all fields are usually recorded, and no lock is needed.
@@ -31,10 +31,10 @@ pub(super) async fn record<S: SqlStore>(store: &S, fields: &[TopicField]) -> Res
 
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     transaction.lock_name(&format!("new fields of {}", store.group())).await?;
-    let new = unrecorded(fields, query().read(&mut transaction).await?);
+    let new = unrecorded(fields, query().read(&mut *transaction).await?);
     for (topic, field) in &new {
         let place = PauseScope::Topic(topic.clone()).stored();
-        write_event(store, &mut transaction, &place, &Event::NewField(field.clone())).await?;
+        write_event(store, &mut *transaction, &place, &Event::NewField(field.clone())).await?;
     }
     store.finish(transaction).await?;
 

@@ -29,7 +29,7 @@ use super::events::write_moves;
 use super::rows::list;
 use super::topics::insert_rows;
 use super::undo::record_replaced_logs;
-use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
+use super::{CHUNK, OwnTables, QueryParameter, SqlTransaction};
 
 /// How long an operator command waits for the locks of a running transaction.
 pub(super) const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -45,33 +45,33 @@ const WAITING_UNLESS_PAUSED: &str = "
 const ROW: &str = "consumer_group = $1 AND topic = $2 AND partition_id = $3";
 
 /// Skips the record at offset `expect`, which must be the stored offset of the partition.
-pub async fn skip(
-    store: &impl SqlStore,
+pub(super) async fn skip(
+    store: &dyn OwnTables,
     place: &TopicPartition,
     expect: i64,
     reason: &str,
 ) -> Result<OffsetMove, CommandError> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
-    let found = lock(store, &mut transaction, place).await?;
+    let found = lock(store, &mut *transaction, place).await?;
     let row = standing(found, store.group(), place)?;
-    let state_reason = state_reason(store, &mut transaction, place).await?;
+    let state_reason = state_reason(store, &mut *transaction, place).await?;
     let moved = skipped_record(place, expect, &row, state_reason.as_deref())?;
 
     write_moves(
         store,
-        &mut transaction,
+        &mut *transaction,
         &EventKind::Skipped.with_reason(reason),
         std::slice::from_ref(&moved),
     )
     .await?;
-    set_waiting(store, &mut transaction, place, after(row.offset)).await?;
+    set_waiting(store, &mut *transaction, place, after(row.offset)).await?;
     store.finish(transaction).await?;
     Ok(moved)
 }
 
 /// Resumes a stopped or paused partition at its stored offset.
-pub async fn resume(
-    store: &impl SqlStore,
+pub(super) async fn resume(
+    store: &dyn OwnTables,
     place: &TopicPartition,
     reason: Option<&str>,
 ) -> Result<OffsetMove, CommandError> {
@@ -80,16 +80,16 @@ pub async fn resume(
 
 /// Like [`resume`]. Bad records before the offset `dead_letter_until` are then saved as dead letters.
 pub(super) async fn resume_with(
-    store: &impl SqlStore,
+    store: &dyn OwnTables,
     place: &TopicPartition,
     dead_letter_until: Option<i64>,
     reason: Option<&str>,
 ) -> Result<OffsetMove, CommandError> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
-    let found = lock(store, &mut transaction, place).await?;
+    let found = lock(store, &mut *transaction, place).await?;
     let row = standing(found, store.group(), place)?;
     let moved = resumed(place, &row)?;
-    if let Some(why) = state_reason(store, &mut transaction, place).await?
+    if let Some(why) = state_reason(store, &mut *transaction, place).await?
         && HaltKind::of(row.state.as_deref(), Some(&why)) == Some(HaltKind::StrayCommit)
     {
         return Err(CommandError::Refused(format!("{place} needs a reset, because {why}")));
@@ -98,30 +98,30 @@ pub(super) async fn resume_with(
     let reason = reason.unwrap_or("resumed");
     write_moves(
         store,
-        &mut transaction,
+        &mut *transaction,
         &EventKind::Resumed.with_reason(reason),
         std::slice::from_ref(&moved),
     )
     .await?;
     if let Some(until) = dead_letter_until {
         let range = OffsetMove { new: Some(until), ..moved.clone() };
-        write_moves(store, &mut transaction, &EventKind::DeadLetterRange.with_reason(reason), &[range])
+        write_moves(store, &mut *transaction, &EventKind::DeadLetterRange.with_reason(reason), &[range])
             .await?;
     }
-    set_waiting(store, &mut transaction, place, row.offset).await?;
+    set_waiting(store, &mut *transaction, place, row.offset).await?;
     store.finish(transaction).await?;
     Ok(moved)
 }
 
 /// Sets the stored offsets, and records the current cluster, topic id and target with them. It locks the
 /// topic's row and then the partitions in order, and writes an event for each partition.
-pub async fn reset(
-    store: &impl SqlStore,
+pub(super) async fn reset(
+    store: &dyn OwnTables,
     reset: &ResetRequest<'_>,
     guards: &ResetGuards,
 ) -> Result<Vec<OffsetMove>, CommandError> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
-    let moves = reset_within(store, &mut transaction, reset, guards, RecordTimes::Clear).await?;
+    let moves = reset_within(store, &mut *transaction, reset, guards, RecordTimes::Clear).await?;
     store.finish(transaction).await?;
     Ok(moves)
 }
@@ -135,9 +135,9 @@ pub(super) enum RecordTimes {
 }
 
 /// Performs a [`reset`] in a transaction that the caller commits.
-pub(super) async fn reset_within<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+pub(super) async fn reset_within(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     reset: &ResetRequest<'_>,
     guards: &ResetGuards,
     times: RecordTimes,
@@ -187,14 +187,14 @@ pub(super) async fn reset_within<S: SqlStore>(
 
 /// Keeps the stored offsets of a topic, but records the current sink and target with them. This lets a sink
 /// continue after it or its table was renamed.
-pub async fn take_over(
-    store: &impl SqlStore,
+pub(super) async fn take_over(
+    store: &dyn OwnTables,
     topic: &TopicIdentity,
     cluster_id: &str,
     reason: &str,
 ) -> Result<Vec<OffsetMove>, CommandError> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
-    let rows = lock_topic(store, &mut transaction, &topic.name).await?;
+    let rows = lock_topic(store, &mut *transaction, &topic.name).await?;
     if rows.is_empty() {
         let why = format!("{} has no stored offset in group {}", topic.name, store.group());
         return Err(CommandError::Refused(why));
@@ -207,8 +207,8 @@ pub async fn take_over(
         }
     }
 
-    update_topic_id(store, &mut transaction, topic).await?;
-    if update_row_identity(store, &mut transaction, topic, cluster_id).await? != rows.len() as u64 {
+    update_topic_id(store, &mut *transaction, topic).await?;
+    if update_row_identity(store, &mut *transaction, topic, cluster_id).await? != rows.len() as u64 {
         return Err(CommandError::Refused(other_log(&topic.name)));
     }
 
@@ -218,7 +218,7 @@ pub async fn take_over(
         new: Some(offset),
     };
     let moves: Vec<OffsetMove> = rows.into_iter().map(stays).collect();
-    write_moves(store, &mut transaction, &EventKind::Reset.with_reason(reason), &moves).await?;
+    write_moves(store, &mut *transaction, &EventKind::Reset.with_reason(reason), &moves).await?;
     store.finish(transaction).await?;
     Ok(moves)
 }
@@ -226,9 +226,9 @@ pub async fn take_over(
 /// Limits `last_seen` of the topic's dead letters to the time of the reset. A replay assumes that a dead
 /// letter newer than a reset was rejected again after it. If `@now@` is the start time of the transaction, a
 /// dead letter that was stored while the reset waited for its locks would wrongly look newer.
-async fn backdate_dead_letters<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+async fn backdate_dead_letters(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     topic: &str,
 ) -> Result<(), Failure> {
     let statement = "UPDATE @dead_letters@ SET last_seen = @now@
@@ -237,9 +237,9 @@ async fn backdate_dead_letters<S: SqlStore>(
 }
 
 /// Locks a partition's row, and returns its offset and state if it exists.
-async fn lock<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+async fn lock(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     place: &TopicPartition,
 ) -> Result<Option<LockedRow>, Failure> {
     let found = transaction
@@ -255,9 +255,9 @@ async fn lock<S: SqlStore>(
 }
 
 /// Returns why a partition is in its state.
-async fn state_reason<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+async fn state_reason(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     place: &TopicPartition,
 ) -> Result<Option<String>, Failure> {
     let key = [store.group().into(), (&*place.topic).into(), place.partition.into()];
@@ -267,9 +267,9 @@ async fn state_reason<S: SqlStore>(
 }
 
 /// Locks all rows of a topic in partition order, and returns each partition with its offset.
-pub(super) async fn lock_topic<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+pub(super) async fn lock_topic(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     topic: &str,
 ) -> Result<Vec<(i32, i64)>, Failure> {
     let found = transaction
@@ -286,9 +286,9 @@ pub(super) async fn lock_topic<S: SqlStore>(
 }
 
 /// Sets a partition to `waiting` at offset `to`, and raises its fence. The leader epoch is kept.
-async fn set_waiting<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+async fn set_waiting(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     place: &TopicPartition,
     to: i64,
 ) -> Result<(), Failure> {
@@ -316,9 +316,9 @@ async fn set_waiting<S: SqlStore>(
 }
 
 /// Stores the current topic id, or NULL, in the topic's row. Returns the recorded partition count.
-pub(super) async fn update_topic_id<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+pub(super) async fn update_topic_id(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     topic: &TopicIdentity,
 ) -> Result<Option<i32>, Failure> {
     let key = [store.group().into(), (&*topic.name).into()];
@@ -329,9 +329,9 @@ pub(super) async fn update_topic_id<S: SqlStore>(
 }
 
 /// Inserts or updates the topic's row with this topic id, partition count and start policy.
-async fn replace_topic<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+async fn replace_topic(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     topic: &TopicIdentity,
     count: i32,
     policy: &str,
@@ -347,7 +347,7 @@ async fn replace_topic<S: SqlStore>(
     let insert = format!(
         "INSERT INTO @topics@ (consumer_group, topic, topic_id, partition_count, start_policy)
          VALUES ($1, $2, $3, $4, $5) {}",
-        (S::Transaction::DIALECT.on_conflict_keep)("topic")
+        (store.dialect().on_conflict_keep)("topic")
     );
     transaction.execute(&insert, &values).await?;
 
@@ -364,9 +364,9 @@ async fn replace_topic<S: SqlStore>(
 
 /// Stores the current cluster, topic id and target in a topic's rows, and keeps their offsets and leader
 /// epochs. Rows of another topic id are left out. Returns the number of updated rows.
-async fn update_row_identity<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+async fn update_row_identity(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     topic: &TopicIdentity,
     cluster_id: &str,
 ) -> Result<u64, Failure> {
@@ -395,9 +395,9 @@ async fn update_row_identity<S: SqlStore>(
 
 /// Inserts or updates the rows of these partitions with their new offsets and leader epochs, and with the
 /// current cluster, topic id and target.
-async fn move_rows<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+async fn move_rows(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     reset: &ResetRequest<'_>,
     moves: &[&OffsetMove],
     epochs: &LeaderEpochs,
@@ -449,9 +449,9 @@ async fn move_rows<S: SqlStore>(
 }
 
 /// Ends the pauses that the sink itself has stored. Their reason refers to the offset that is being replaced.
-async fn end_own_pauses<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+async fn end_own_pauses(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     topic: &str,
     partitions: &[i32],
 ) -> Result<(), Failure> {

@@ -4,7 +4,7 @@
 use oncesink_engine::Failure;
 
 use super::migrate::LOCK_TIMEOUT;
-use super::{Dialect, OwnTableNames, SqlStore, SqlTransaction};
+use super::{Dialect, OwnTableNames, OwnTables};
 
 /// One of oncesink's tables that is created only if the configuration needs it.
 #[derive(Clone, Copy, Debug)]
@@ -28,13 +28,13 @@ impl OptionalTable {
 
     /// Creates the table if it is missing, and returns a message if it did. Several processes may call this
     /// at once.
-    pub async fn make<S: SqlStore>(&self, store: &S) -> Result<Option<String>, Failure> {
+    pub async fn make(&self, store: &dyn OwnTables) -> Result<Option<String>, Failure> {
         let mut transaction = store.begin_migration(LOCK_TIMEOUT).await?;
         transaction.lock_migrations().await?;
         let names = transaction.names();
         let (shown, is_new) = (names.shown(self.table), transaction.columns(self.table).await?.is_empty());
         if is_new {
-            let made = transaction.script(&self.text(&S::Transaction::DIALECT, &names)).await;
+            let made = transaction.script(&self.text(store.dialect(), &names)).await;
             let print = oncesink_engine::command_hints::command("migrate --print");
             made.map_err(|failure| failure.context(&format!("creating {shown} (for your DBA: {print})")))?;
         }

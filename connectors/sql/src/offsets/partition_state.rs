@@ -13,7 +13,7 @@ use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::write_moves;
 use super::rows::list;
-use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
+use super::{CHUNK, OwnTables, QueryParameter};
 
 /// The condition that selects a partition's row only if it still has the given fence.
 const FENCED_ROW: &str =
@@ -21,7 +21,7 @@ const FENCED_ROW: &str =
 
 /// Returns the parameters of [`FENCED_ROW`].
 fn fenced_row_values<'v>(
-    store: &'v impl SqlStore,
+    store: &'v dyn OwnTables,
     place: &'v TopicPartition,
     fence: Fence,
 ) -> [QueryParameter<'v>; 5] {
@@ -36,7 +36,7 @@ fn fenced_row_values<'v>(
 
 /// See [`oncesink_engine::store::Store::forward`].
 pub async fn forward(
-    store: &impl SqlStore,
+    store: &dyn OwnTables,
     place: &TopicPartition,
     fence: Fence,
     from: i64,
@@ -53,7 +53,7 @@ pub async fn forward(
     let moved = transaction.execute(&statement, &values).await? == 1;
     if moved {
         let jump = OffsetMove { place: place.clone(), old: Some(from), new: Some(to) };
-        write_moves(store, &mut transaction, &EventKind::Expired.with_reason(reason), &[jump]).await?;
+        write_moves(store, &mut *transaction, &EventKind::Expired.with_reason(reason), &[jump]).await?;
     }
     store.finish(transaction).await?;
     Ok(moved)
@@ -62,7 +62,7 @@ pub async fn forward(
 /// See [`oncesink_engine::store::Store::note_state`]. It never replaces a pause. The state `running` always
 /// gets a new time, so that it supersedes the `blocked` event of a claim.
 pub async fn note_state(
-    store: &impl SqlStore,
+    store: &dyn OwnTables,
     place: &TopicPartition,
     fence: Fence,
     state: &str,
@@ -87,7 +87,7 @@ pub async fn note_state(
 
 /// See [`oncesink_engine::store::Store::note_epoch`]. One statement updates many rows of a topic. Under READ
 /// COMMITTED, it waits for no other rows, also on MySQL.
-pub async fn note_epochs(store: &impl SqlStore, epochs: &[(Stored, i32)]) -> Result<(), Failure> {
+pub(super) async fn note_epochs(store: &dyn OwnTables, epochs: &[(Stored, i32)]) -> Result<(), Failure> {
     let mut sorted = Vec::from_iter(epochs);
     sorted.sort_by(|(a, _), (b, _)| a.place.cmp(&b.place));
 
@@ -122,7 +122,7 @@ pub async fn note_epochs(store: &impl SqlStore, epochs: &[(Stored, i32)]) -> Res
 /// See [`oncesink_engine::store::Store::let_go`]. Each row gets its own statement, because with a list MySQL
 /// may wait for locks on rows that are not in it.
 pub async fn let_go(
-    store: &impl SqlStore,
+    store: &dyn OwnTables,
     held: &[(TopicPartition, Fence)],
     why: Option<&str>,
 ) -> Result<(), Failure> {

@@ -20,15 +20,15 @@ use uuid::Uuid;
 use super::events::{EventQuery, LoggedEvent, write_moves};
 use super::operator::LOCK_TIMEOUT;
 use super::rows::list;
-use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
+use super::{CHUNK, OwnTables, QueryParameter, SqlTransaction};
 
 /// The maximum number of attempts at a pause. It can lose a deadlock against a writer that has several of its
 /// partitions.
 const ATTEMPTS: usize = 5;
 
 /// See [`OperatorControls::pause`](oncesink_engine::internal::store::controls::OperatorControls::pause).
-pub(super) async fn pause<S: SqlStore>(
-    store: &S,
+pub(super) async fn pause(
+    store: &dyn OwnTables,
     scopes: &[PauseScope],
     topics: &[Arc<str>],
     reason: &str,
@@ -49,8 +49,8 @@ pub(super) async fn pause<S: SqlStore>(
 }
 
 /// Pauses the scopes, and returns all their partitions that have a row. It is idempotent.
-async fn pause_once<S: SqlStore>(
-    store: &S,
+async fn pause_once(
+    store: &dyn OwnTables,
     scopes: &[PauseScope],
     reason: &str,
 ) -> Result<Vec<OffsetMove>, Failure> {
@@ -88,14 +88,14 @@ async fn pause_once<S: SqlStore>(
         all.push(moved);
     }
 
-    let mut pauses = pauses(store, &mut transaction).await?;
+    let mut pauses = pauses(store, &mut *transaction).await?;
     let has_row = |scope: &PauseScope| matches!(scope, PauseScope::Partition(place) if all.iter().any(|row| row.place == *place));
     let mut events = changed_scopes(&mut pauses, scopes.iter().filter(|scope| !has_row(scope)), Some(&pause));
     events.extend_from_slice(&changed);
 
-    write_moves(store, &mut transaction, &EventKind::Paused.with_reason(reason), &events).await?;
+    write_moves(store, &mut *transaction, &EventKind::Paused.with_reason(reason), &events).await?;
     for (state_reason, rows) in &by_reason {
-        pause_rows(store, &mut transaction, rows, state_reason).await?;
+        pause_rows(store, &mut *transaction, rows, state_reason).await?;
     }
     store.finish(transaction).await?;
     Ok(all)
@@ -126,9 +126,9 @@ fn changed_scopes<'s>(
     changed.map(|scope| OffsetMove { place: scope.stored(), old: None, new: None }).collect()
 }
 
-async fn pause_rows<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+async fn pause_rows(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     rows: &[OffsetMove],
     state_reason: &str,
 ) -> Result<(), Failure> {
@@ -160,8 +160,8 @@ async fn pause_rows<S: SqlStore>(
 /// Waits for every transaction that is inserting rows for these topics. Such a transaction has locked the
 /// topic's row, or has inserted it. Only inserting the same key waits for the latter, so that is done here in
 /// a transaction that is rolled back.
-async fn wait_for_new_rows<S: SqlStore>(store: &S, topics: &[Arc<str>]) -> Result<(), Failure> {
-    let dialect = S::Transaction::DIALECT;
+async fn wait_for_new_rows(store: &dyn OwnTables, topics: &[Arc<str>]) -> Result<(), Failure> {
+    let dialect = store.dialect();
     if topics.is_empty() || dialect.lock.is_empty() {
         // Without row locks, only one transaction writes at a time.
         return Ok(());
@@ -182,21 +182,21 @@ async fn wait_for_new_rows<S: SqlStore>(store: &S, topics: &[Arc<str>]) -> Resul
 }
 
 /// See [`oncesink_engine::internal::store::controls::OperatorControls::end_pauses`].
-pub(super) async fn end_pauses<S: SqlStore>(
-    store: &S,
+pub(super) async fn end_pauses(
+    store: &dyn OwnTables,
     scopes: &[PauseScope],
     reason: &str,
 ) -> Result<(), Failure> {
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
-    let events = changed_scopes(&mut pauses(store, &mut transaction).await?, scopes.iter(), None);
-    write_moves(store, &mut transaction, &EventKind::Resumed.with_reason(reason), &events).await?;
+    let events = changed_scopes(&mut pauses(store, &mut *transaction).await?, scopes.iter(), None);
+    write_moves(store, &mut *transaction, &EventKind::Resumed.with_reason(reason), &events).await?;
     store.finish(transaction).await
 }
 
 /// Reads the pauses that apply to partitions without a row.
-pub(super) async fn pauses<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+pub(super) async fn pauses(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
 ) -> Result<Pauses, Failure> {
     let mut groups = BTreeMap::new();
     add_pauses(EventQuery::of(&PAUSE_KINDS).group(store.group()).read(transaction).await?, &mut groups);

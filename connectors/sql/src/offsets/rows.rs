@@ -6,10 +6,10 @@ use oncesink_engine::internal::store::StoredIdentity;
 use oncesink_engine::store::{Fence, Row as Stored};
 use oncesink_engine::{Failure, TopicPartition};
 
-use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction};
+use super::{CHUNK, OwnTables, QueryParameter};
 
 /// See [`oncesink_engine::store::Store::rows`].
-pub async fn rows(store: &impl SqlStore, wanted: &[TopicPartition]) -> Result<Vec<Stored>, Failure> {
+pub async fn rows(store: &dyn OwnTables, wanted: &[TopicPartition]) -> Result<Vec<Stored>, Failure> {
     let mut transaction = store.begin_read().await?;
     let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
     for place in wanted {
@@ -58,7 +58,7 @@ pub(super) fn list<N: Copy + Into<i64>>(numbers: &[N]) -> String {
 }
 
 /// See [`oncesink_engine::store::Store::state_reason`].
-pub async fn state_reason(store: &impl SqlStore, place: &TopicPartition) -> Result<Option<String>, Failure> {
+pub async fn state_reason(store: &dyn OwnTables, place: &TopicPartition) -> Result<Option<String>, Failure> {
     let mut transaction = store.begin_read().await?;
     let found = transaction
         .fetch(
@@ -72,7 +72,7 @@ pub async fn state_reason(store: &impl SqlStore, place: &TopicPartition) -> Resu
 
 /// Returns whom the stored offsets of these partitions belong to.
 pub async fn stored_identities(
-    store: &impl SqlStore,
+    store: &dyn OwnTables,
     wanted: &[TopicPartition],
 ) -> Result<Vec<StoredIdentity>, Failure> {
     let wanted = BTreeSet::from_iter(wanted);
@@ -82,10 +82,10 @@ pub async fn stored_identities(
 }
 
 /// Returns whom each stored offset of the consumer group belongs to.
-pub async fn group_identities<S: SqlStore>(store: &S) -> Result<Vec<StoredIdentity>, Failure> {
+pub async fn group_identities(store: &dyn OwnTables) -> Result<Vec<StoredIdentity>, Failure> {
     let statement = format!(
         "SELECT topic, partition_id, cluster_id, sink, {} FROM @offsets@ WHERE consumer_group = $1",
-        (S::Transaction::DIALECT.milliseconds)("record_timestamp")
+        (store.dialect().milliseconds)("record_timestamp")
     );
     let mut transaction = store.begin_read().await?;
     let rows = transaction.fetch(&statement, &[store.group().into()]).await?;

@@ -1,20 +1,53 @@
 //! Lets the same queries run in any kind of transaction.
 
+use async_trait::async_trait;
 use oncesink_engine::Failure;
 
-use crate::offsets::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
+use crate::offsets::{Dialect, OwnTables, QueryParameter, ResultRow, SqlStore, SqlTransaction};
 
 /// Where queries run.
-pub(crate) enum Session<'s, S: SqlStore> {
+pub(crate) enum Session<'s> {
     /// Each query has its own transaction, so that none stays open while records are read from Kafka.
-    Unlocked(&'s S),
+    Unlocked(&'s dyn OwnTables),
     /// The queries run in the transaction of an operator command.
-    Locked(&'s mut S::Transaction),
+    Locked(&'s mut dyn SqlTransaction),
     /// The queries run in a transaction that reads or writes a sink's rows.
-    Rows(&'s mut S::Tx),
+    Rows(Box<dyn RowsTransaction + 's>),
 }
 
-impl<S: SqlStore> Session<'_, S> {
+/// The transaction of a sink's rows, without the type of its store.
+#[async_trait]
+pub(crate) trait RowsTransaction: Send {
+    fn dialect(&self) -> &'static Dialect;
+    async fn fetch(&mut self, query: &str, values: &[QueryParameter<'_>]) -> Result<Vec<ResultRow>, Failure>;
+}
+
+struct TypedRowsTransaction<'s, S: SqlStore>(&'s mut S::Tx);
+
+#[async_trait]
+impl<S: SqlStore> RowsTransaction for TypedRowsTransaction<'_, S> {
+    fn dialect(&self) -> &'static Dialect {
+        S::DIALECT
+    }
+
+    async fn fetch(&mut self, query: &str, values: &[QueryParameter<'_>]) -> Result<Vec<ResultRow>, Failure> {
+        S::fetch(self.0, query, values).await
+    }
+}
+
+impl<'s> Session<'s> {
+    pub(crate) fn with_rows<S: SqlStore>(tx: &'s mut S::Tx) -> Self {
+        Self::Rows(Box::new(TypedRowsTransaction::<S>(tx)))
+    }
+
+    pub(super) fn dialect(&self) -> &'static Dialect {
+        match self {
+            Self::Unlocked(store) => store.dialect(),
+            Self::Locked(transaction) => transaction.dialect(),
+            Self::Rows(tx) => tx.dialect(),
+        }
+    }
+
     pub(super) async fn fetch(
         &mut self,
         query: &str,
@@ -22,7 +55,7 @@ impl<S: SqlStore> Session<'_, S> {
     ) -> Result<Vec<ResultRow>, Failure> {
         match self {
             Self::Locked(transaction) => transaction.fetch(query, values).await,
-            Self::Rows(tx) => S::fetch(tx, query, values).await,
+            Self::Rows(tx) => tx.fetch(query, values).await,
             Self::Unlocked(store) => {
                 let mut transaction = store.begin_read().await?;
                 transaction.forbid_hidden_rows().await?;

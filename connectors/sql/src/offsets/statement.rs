@@ -40,6 +40,10 @@ pub struct Dialect {
     pub lost_race: fn(&Failure) -> bool,
     /// Returns whether a failure means that the account may not create tables.
     pub may_not_create: fn(&Failure) -> bool,
+    /// A query for the foreign keys through which a DELETE from the table `$1` changes other rows. The name
+    /// has the form that messages use. For each column of such a key, the query returns the schema and the
+    /// name of the referencing table, the name of the key, the referencing column and the referenced column.
+    pub cascading_keys: Option<&'static str>,
 }
 
 /// The names of oncesink's own tables, both for SQL statements and for messages.
@@ -334,6 +338,7 @@ mod tests {
     use super::*;
 
     const DIALECT: Dialect = Dialect {
+        cascading_keys: None,
         quote: |name| format!("<{name}>"),
         text: str::to_owned,
         fits: |name| name.len() < 30,

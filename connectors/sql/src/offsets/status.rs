@@ -7,7 +7,7 @@ use oncesink_engine::store::operator_rules::StatusRow;
 use oncesink_engine::{Failure, TopicPartition};
 
 use super::summary::{EventSummary, PendingLetters};
-use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
+use super::{OwnTables, QueryParameter, ResultRow, SqlTransaction};
 
 /// The state of the partitions, with the summaries from which it was completed.
 pub(super) struct Status {
@@ -20,17 +20,17 @@ pub(super) struct Status {
 
 /// Returns the stored state of every partition of one consumer group, or of all groups. The rows are sorted
 /// by group, topic and partition.
-pub async fn status<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Vec<StatusRow>, Failure> {
+pub(super) async fn status(store: &dyn OwnTables, group: Option<&str>) -> Result<Vec<StatusRow>, Failure> {
     let mut transaction = store.begin_read().await?;
-    let status = status_within(store, &mut transaction, group).await?;
+    let status = status_within(store, &mut *transaction, group).await?;
     store.finish(transaction).await?;
     Ok(status.rows)
 }
 
 /// Like [`status`], within a transaction of the caller.
-pub(super) async fn status_within<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+pub(super) async fn status_within(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     group: Option<&str>,
 ) -> Result<Status, Failure> {
     let stored = stored_rows(transaction, group).await?;
@@ -62,12 +62,12 @@ pub(super) async fn status_within<S: SqlStore>(
 }
 
 /// Returns each row with the id of its Kafka cluster.
-async fn stored_rows<T: SqlTransaction>(
-    transaction: &mut T,
+async fn stored_rows(
+    transaction: &mut dyn SqlTransaction,
     group: Option<&str>,
 ) -> Result<Vec<(StatusRow, Option<String>)>, Failure> {
     let [since, record, updated] =
-        ["state_since", "record_timestamp", "updated_at"].map(T::DIALECT.milliseconds);
+        ["state_since", "record_timestamp", "updated_at"].map(transaction.dialect().milliseconds);
     let statement = format!(
         "SELECT consumer_group, topic, partition_id, last_offset, owner, owner_epoch, topic_id, sink, state, state_reason,
                 {since}, {record}, {updated}, cluster_id

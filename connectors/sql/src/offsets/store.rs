@@ -1,5 +1,6 @@
 //! The two traits through which the shared statements reach a database.
 
+use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,6 +20,9 @@ use oncesink_mapping::internal::time_zone::DatabaseZone;
 pub trait SqlStore: Store {
     /// The type of a transaction on oncesink's own tables.
     type Transaction: SqlTransaction;
+
+    /// The SQL dialect of the database.
+    const DIALECT: &'static Dialect;
 
     /// The SQL for the inbox table.
     const INBOX: InboxSql;
@@ -117,14 +121,9 @@ pub trait SqlStore: Store {
 
 /// An open transaction on oncesink's own tables. Dropping it rolls it back.
 #[async_trait]
-pub trait SqlTransaction: Sized + Send {
-    /// The SQL dialect of the database.
-    const DIALECT: Dialect;
-
-    /// A query for the foreign keys through which a DELETE from the table `$1` changes other rows. The name
-    /// has the form that messages use. For each column of such a key, the query returns the schema and the
-    /// name of the referencing table, the name of the key, the referencing column and the referenced column.
-    const CASCADING_KEYS: Option<&'static str> = None;
+pub trait SqlTransaction: Any + Send {
+    /// Returns the SQL dialect of the database.
+    fn dialect(&self) -> &'static Dialect;
 
     /// Returns the names of oncesink's tables.
     fn names(&self) -> Arc<OwnTableNames>;
@@ -149,7 +148,7 @@ pub trait SqlTransaction: Sized + Send {
 
     /// Renames the offsets table.
     async fn rename_offsets(&mut self, to: &str) -> Result<(), Failure> {
-        let rename = format!("ALTER TABLE {} RENAME TO {}", self.names().offsets, (Self::DIALECT.quote)(to));
+        let rename = format!("ALTER TABLE {} RENAME TO {}", self.names().offsets, (self.dialect().quote)(to));
         self.script(&rename).await
     }
 
@@ -197,7 +196,7 @@ pub trait SqlTransaction: Sized + Send {
     }
 
     /// Returns the fix for a statement that failed, if the database's message does not name one.
-    fn advice(_failure: &Failure) -> Option<&'static str> {
+    fn advice(&self, _failure: &Failure) -> Option<&'static str> {
         None
     }
 }

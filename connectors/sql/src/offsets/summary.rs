@@ -64,7 +64,7 @@ impl Summaries {
     /// Counts the pending dead letters of one consumer group, or of all groups.
     pub(super) async fn letters(
         &self,
-        transaction: &mut impl SqlTransaction,
+        transaction: &mut dyn SqlTransaction,
         group: Option<&str>,
     ) -> Result<Arc<[PendingLetters]>, Failure> {
         if let Some((counts, expiry)) = self.recall(group).letters
@@ -86,7 +86,7 @@ impl Summaries {
     /// Summarizes the events of one consumer group, or of all groups.
     pub(super) async fn events(
         &self,
-        transaction: &mut impl SqlTransaction,
+        transaction: &mut dyn SqlTransaction,
         group: Option<&str>,
     ) -> Result<EventSummary, Failure> {
         let settled_id = events::id_before_latest(transaction, UNSETTLED_EVENTS).await?;
@@ -122,7 +122,7 @@ impl EventSummary {
     /// Adds the events that follow the summarized ones, up to and including this ID.
     async fn read_through(
         &mut self,
-        transaction: &mut impl SqlTransaction,
+        transaction: &mut dyn SqlTransaction,
         group: Option<&str>,
         last_id: i64,
     ) -> Result<(), Failure> {
@@ -149,7 +149,7 @@ impl EventSummary {
 }
 
 async fn count_letters(
-    transaction: &mut impl SqlTransaction,
+    transaction: &mut dyn SqlTransaction,
     group: Option<&str>,
 ) -> Result<Vec<PendingLetters>, Failure> {
     let query = format!(
@@ -172,7 +172,7 @@ async fn count_letters(
 }
 
 async fn has_many_letters(
-    transaction: &mut impl SqlTransaction,
+    transaction: &mut dyn SqlTransaction,
     group: Option<&str>,
 ) -> Result<bool, Failure> {
     let query = format!(

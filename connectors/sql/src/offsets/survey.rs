@@ -10,10 +10,10 @@ use oncesink_engine::{Failure, command_hints};
 
 use super::status::status_within;
 use super::summary::PendingLetters;
-use super::{QueryParameter, ResultRow, SqlStore, SqlTransaction};
+use super::{OwnTables, QueryParameter, ResultRow, SqlTransaction};
 
 /// Reads the rows of one consumer group, or of all groups.
-pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<OffsetsSnapshot, Failure> {
+pub(super) async fn survey(store: &dyn OwnTables, group: Option<&str>) -> Result<OffsetsSnapshot, Failure> {
     let mut transaction = store.begin_read().await?;
     let names = transaction.names();
     let mut survey = OffsetsSnapshot { table: names.display(), ..OffsetsSnapshot::default() };
@@ -32,8 +32,8 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Offse
     }
     if has("owner_token") {
         // The rows are read afterwards, so that a first claim in between does not look like a deleted row.
-        survey.recorded = recorded(&mut transaction, group).await?;
-        let status = status_within(store, &mut transaction, group).await?;
+        survey.recorded = recorded(&mut *transaction, group).await?;
+        let status = status_within(store, &mut *transaction, group).await?;
         store.finish(transaction).await?;
 
         survey.rows = status.rows;
@@ -46,7 +46,7 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Offse
             EventKind::parse(&event.kind).is_none_or(|kind| kind.purpose() != EventPurpose::Bookkeeping)
         });
     } else {
-        survey.plain_rows = plain_rows(&mut transaction, has("consumer_group")).await?;
+        survey.plain_rows = plain_rows(&mut *transaction, has("consumer_group")).await?;
         store.finish(transaction).await?;
         survey.plain_rows.retain(|row| row.group.as_deref().zip(group).is_none_or(|(own, only)| own == only));
     }
@@ -54,11 +54,12 @@ pub async fn survey<S: SqlStore>(store: &S, group: Option<&str>) -> Result<Offse
 }
 
 /// A row without an offset is left out, because its consumer has not read anything yet.
-async fn plain_rows<T: SqlTransaction>(
-    transaction: &mut T,
+async fn plain_rows(
+    transaction: &mut dyn SqlTransaction,
     has_group: bool,
 ) -> Result<Vec<PlainOffsetRow>, Failure> {
-    let (columns, group) = (T::DIALECT.plain_columns, if has_group { ", consumer_group" } else { "" });
+    let (columns, group) =
+        (transaction.dialect().plain_columns, if has_group { ", consumer_group" } else { "" });
     let query = format!("SELECT {columns}{group} FROM @offsets@ WHERE last_offset IS NOT NULL");
     let plain_row = |row: &ResultRow| {
         let group = if has_group { row.maybe_text(3)? } else { None };
@@ -68,7 +69,7 @@ async fn plain_rows<T: SqlTransaction>(
 }
 
 async fn recorded(
-    transaction: &mut impl SqlTransaction,
+    transaction: &mut dyn SqlTransaction,
     group: Option<&str>,
 ) -> Result<BTreeMap<String, BTreeMap<String, i32>>, Failure> {
     let condition = if group.is_some() { "WHERE consumer_group = $1" } else { "" };

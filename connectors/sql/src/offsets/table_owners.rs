@@ -12,7 +12,7 @@ use oncesink_engine::{Failure, TopicPartition};
 
 use super::events::{EventQuery, write_event_of_group};
 use super::members::TablesInUse;
-use super::{Session, SqlStore, SqlTransaction};
+use super::{OwnTables, Session, SqlTransaction};
 
 /// The stored offset of one group in one partition.
 struct GroupOffset {
@@ -25,25 +25,25 @@ struct GroupOffset {
 }
 
 /// See [`Tables::owners`](oncesink_engine::tables::Tables::owners).
-pub(super) async fn owners<S: SqlStore>(
-    store: &S,
+pub(super) async fn owners(
+    store: &dyn OwnTables,
     configured: &[(String, String)],
 ) -> Result<TableOwners, Failure> {
     let mut transaction = store.begin_read().await?;
-    let owners = read::<S>(store.group(), &mut transaction, configured).await?;
+    let owners = read(store.group(), &mut *transaction, configured).await?;
     store.finish(transaction).await?;
     Ok(owners)
 }
 
 /// See [`Tables::other_writers`](oncesink_engine::tables::Tables::other_writers).
-pub(super) async fn other_writers<S: SqlStore>(
-    store: &S,
+pub(super) async fn other_writers(
+    store: &dyn OwnTables,
     topic: &str,
     target: &str,
 ) -> Result<BTreeSet<String>, Failure> {
     let mut transaction = store.begin_read().await?;
     let configured = [(topic.to_owned(), target.to_owned())];
-    let (_, others) = offsets_of_shared_topics::<S>(store.group(), &mut transaction, &configured).await?;
+    let (_, others) = offsets_of_shared_topics(store.group(), &mut *transaction, &configured).await?;
     store.finish(transaction).await?;
     let has_target = |other: &GroupOffset| {
         other.sink.as_deref().and_then(StoredSinkName::parse).is_some_and(|sink| sink.has_table(target))
@@ -52,8 +52,8 @@ pub(super) async fn other_writers<S: SqlStore>(
 }
 
 /// See [`Tables::other_offsets`](oncesink_engine::tables::Tables::other_offsets).
-pub(super) async fn other_offsets<S: SqlStore>(
-    store: &S,
+pub(super) async fn other_offsets(
+    store: &dyn OwnTables,
     topics: &BTreeSet<Arc<str>>,
 ) -> Result<Vec<OtherGroupOffset>, Failure> {
     const OUR_TOPICS: &str = "SELECT topic FROM @offsets@ WHERE consumer_group = $1";
@@ -71,7 +71,7 @@ pub(super) async fn other_offsets<S: SqlStore>(
         }
     }
 
-    let in_use = TablesInUse::of_patterns(&mut Session::<S>::Locked(&mut transaction), has_patterns).await?;
+    let in_use = TablesInUse::of_patterns(&mut Session::Locked(&mut *transaction), has_patterns).await?;
     let mut others = Vec::new();
     for row in rows {
         let (group, place, mut sink) = (row.text(0)?, row.partition(1)?, row.maybe_text(6)?);
@@ -85,7 +85,7 @@ pub(super) async fn other_offsets<S: SqlStore>(
         let rows = transaction.fetch(&query, &[store.group().into()]).await?;
         let sharing: BTreeSet<String> = rows.iter().map(|row| row.text(0)).collect::<Result<_, _>>()?;
 
-        let declarations = EventQuery::of(&[EventKind::TableAccess]).read(&mut transaction).await?;
+        let declarations = EventQuery::of(&[EventKind::TableAccess]).read(&mut *transaction).await?;
         for other in &mut others {
             other.shares_topics = sharing.contains(&other.group);
             for logged in declarations.iter().filter(|logged| logged.place.topic == other.row.place.topic) {
@@ -103,8 +103,8 @@ pub(super) async fn other_offsets<S: SqlStore>(
 }
 
 /// See [`Tables::earlier_readers`](oncesink_engine::tables::Tables::earlier_readers).
-pub(super) async fn earlier_readers<S: SqlStore>(
-    store: &S,
+pub(super) async fn earlier_readers(
+    store: &dyn OwnTables,
 ) -> Result<Vec<(String, TopicPartition, Interval)>, Failure> {
     let query = "SELECT consumer_group, topic, partition_id, last_offset FROM @offsets@
                  WHERE last_offset > 0 AND topic NOT IN (SELECT topic FROM @offsets@ WHERE consumer_group = $1)";
@@ -115,7 +115,7 @@ pub(super) async fn earlier_readers<S: SqlStore>(
     }
     if !ranges.is_empty() {
         // If a group has started several times, its first start counts.
-        for start in EventQuery::of(&[EventKind::Started]).read(&mut transaction).await?.into_iter().rev() {
+        for start in EventQuery::of(&[EventKind::Started]).read(&mut *transaction).await?.into_iter().rev() {
             if let Some(range) = ranges.get_mut(&(start.group, start.place)) {
                 range.from = start.new_offset.unwrap_or(0);
             }
@@ -125,13 +125,13 @@ pub(super) async fn earlier_readers<S: SqlStore>(
     Ok(ranges.into_iter().map(|((group, place), range)| (group, place, range)).collect())
 }
 
-async fn read<S: SqlStore>(
+async fn read(
     group: &str,
-    transaction: &mut S::Transaction,
+    transaction: &mut dyn SqlTransaction,
     configured: &[(String, String)],
 ) -> Result<TableOwners, Failure> {
     let mut owners = TableOwners::default();
-    let (ours, others) = offsets_of_shared_topics::<S>(group, transaction, configured).await?;
+    let (ours, others) = offsets_of_shared_topics(group, transaction, configured).await?;
     if others.is_empty() {
         return Ok(owners);
     }
@@ -175,9 +175,9 @@ async fn read<S: SqlStore>(
 
 /// Returns the offsets of `group`, and those of other groups in the same topics. A pattern comes with its
 /// members.
-async fn offsets_of_shared_topics<S: SqlStore>(
+async fn offsets_of_shared_topics(
     group: &str,
-    transaction: &mut S::Transaction,
+    transaction: &mut dyn SqlTransaction,
     configured: &[(String, String)],
 ) -> Result<(Vec<GroupOffset>, Vec<GroupOffset>), Failure> {
     // A running sink asks often, and usually no other group reads its topics.
@@ -205,7 +205,7 @@ async fn offsets_of_shared_topics<S: SqlStore>(
     }
 
     let has_patterns = ours.iter().chain(&others).any(|row| row.sink.as_deref().is_some_and(has_pattern));
-    let in_use = TablesInUse::of_patterns(&mut Session::<S>::Locked(transaction), has_patterns).await?;
+    let in_use = TablesInUse::of_patterns(&mut Session::Locked(transaction), has_patterns).await?;
     for row in ours.iter_mut().chain(&mut others) {
         in_use.add_members(&row.group, &row.place.topic, &mut row.sink);
     }
@@ -223,13 +223,13 @@ async fn offsets_of_shared_topics<S: SqlStore>(
 }
 
 /// See [`Tables::record_owners`](oncesink_engine::tables::Tables::record_owners).
-pub(super) async fn record<S: SqlStore>(store: &S, tables: &[GroupTargetTable]) -> Result<(), Failure> {
+pub(super) async fn record(store: &dyn OwnTables, tables: &[GroupTargetTable]) -> Result<(), Failure> {
     let mut transaction = store.begin_write().await?;
     for filled in tables {
         // The event concerns the whole topic, and every topic has partition 0.
         let place = TopicPartition::new(filled.topic.as_str(), 0);
         let event = Event::TableFilled { table: filled.table.clone(), table_id: filled.table_id.clone() };
-        write_event_of_group(store, &mut transaction, &filled.group, &place, &event).await?;
+        write_event_of_group(store, &mut *transaction, &filled.group, &place, &event).await?;
     }
     store.finish(transaction).await
 }

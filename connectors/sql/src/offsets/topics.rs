@@ -15,14 +15,14 @@ use oncesink_engine::{Failure, TopicPartition};
 
 use super::completeness::clear_completeness;
 use super::events::write_moves;
-use super::{CHUNK, QueryParameter, SqlStore, SqlTransaction, pause};
+use super::{CHUNK, OwnTables, QueryParameter, SqlTransaction, pause};
 use crate::bookkeeping::partition_count;
 
 /// The maximum number of attempts to register a topic while other consumers do the same.
 const ATTEMPTS: usize = 5;
 
 /// See [`oncesink_engine::store::Store::recorded`].
-pub async fn recorded(store: &impl SqlStore, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
+pub async fn recorded(store: &dyn OwnTables, topics: &[Arc<str>]) -> Result<Vec<Option<i32>>, Failure> {
     let mut transaction = store.begin_read().await?;
     let mut counts = HashMap::new();
     for topics in topics.chunks(CHUNK) {
@@ -46,17 +46,21 @@ pub async fn recorded(store: &impl SqlStore, topics: &[Arc<str>]) -> Result<Vec<
 
 /// See [`oncesink_engine::store::Store::register`]. If two consumers register a topic at once, one of them
 /// fails, retries and finds the rows of the other.
-pub async fn register<S: SqlStore>(store: &S, cluster_id: &str, starts: &Starts) -> Result<(), Failure> {
+pub(super) async fn register(
+    store: &dyn OwnTables,
+    cluster_id: &str,
+    starts: &Starts,
+) -> Result<(), Failure> {
     for _ in 1..ATTEMPTS {
         match attempt(store, cluster_id, starts).await {
-            Err(failure) if (S::Transaction::DIALECT.lost_race)(&failure) => {}
+            Err(failure) if (store.dialect().lost_race)(&failure) => {}
             done => return done,
         }
     }
     attempt(store, cluster_id, starts).await
 }
 
-async fn attempt(store: &impl SqlStore, cluster_id: &str, starts: &Starts) -> Result<(), Failure> {
+async fn attempt(store: &dyn OwnTables, cluster_id: &str, starts: &Starts) -> Result<(), Failure> {
     let mut transaction = store.begin_write().await?;
     let (name, id) = (&*starts.topic.name, &*starts.topic.id);
     let known = transaction
@@ -83,24 +87,24 @@ async fn attempt(store: &impl SqlStore, cluster_id: &str, starts: &Starts) -> Re
             .await?;
 
         let rows: Vec<(i32, i64)> = (0..).zip(starts.first.iter().copied()).collect();
-        insert_rows(store, &mut transaction, cluster_id, &starts.topic, &rows).await?;
-        record_start(store, &mut transaction, starts).await?;
+        insert_rows(store, &mut *transaction, cluster_id, &starts.topic, &rows).await?;
+        record_start(store, &mut *transaction, starts).await?;
         if count > 0 {
-            clear_completeness(store, &mut transaction, name).await?;
+            clear_completeness(store, &mut *transaction, name).await?;
         }
         return store.finish(transaction).await;
     };
 
     let (topic_id, recorded) = (known.maybe_text(0)?, known.small(1)?);
-    grow(store, &mut transaction, cluster_id, starts, topic_id.as_deref(), recorded).await?;
+    grow(store, &mut *transaction, cluster_id, starts, topic_id.as_deref(), recorded).await?;
     store.finish(transaction).await
 }
 
 /// Records where the partitions of a topic started, so that `verify` does not expect rows for earlier
 /// records. Nothing is recorded for the usual start at offset 0.
-async fn record_start<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+async fn record_start(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     starts: &Starts,
 ) -> Result<(), Failure> {
     if starts.policy == StartPolicy::Earliest && starts.first.iter().all(|offset| *offset == 0) {
@@ -118,9 +122,9 @@ async fn record_start<S: SqlStore>(
 
 /// Adds rows for the partitions beyond the recorded count. A topic whose id no longer matches the recorded
 /// one is left unchanged, and its claim is refused.
-async fn grow<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+async fn grow(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     cluster_id: &str,
     starts: &Starts,
     known: Option<&str>,
@@ -163,9 +167,9 @@ async fn grow<S: SqlStore>(
 /// Inserts offset rows in order, each given as a partition and an offset. Existing rows, such as adopted
 /// ones, are never changed. A row that a pause covers is inserted as paused. The caller must have locked the
 /// topic's row in `oncesink_topics`.
-pub(super) async fn insert_rows<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+pub(super) async fn insert_rows(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     cluster_id: &str,
     topic: &TopicIdentity,
     rows: &[(i32, i64)],
@@ -198,7 +202,7 @@ pub(super) async fn insert_rows<S: SqlStore>(
                                         sink, state_reason, state, state_since)
                  VALUES {} {}",
                 rows.join(", "),
-                (S::Transaction::DIALECT.on_conflict_keep)("partition_id")
+                (store.dialect().on_conflict_keep)("partition_id")
             );
             transaction.execute(&statement, &values).await?;
         }

@@ -27,7 +27,7 @@ pub(super) use self::replaced_logs::record_replaced_logs;
 use super::events::write_moves;
 use super::operator::{LOCK_TIMEOUT, RecordTimes, reset_within};
 use super::statement::verbatim;
-use super::{QueryParameter, Session, SqlStore, SqlTransaction, status};
+use super::{OwnTables, QueryParameter, Session, SqlTransaction, status};
 
 /// The rows to delete along with a reset, and the means to check that they can be written again.
 #[derive(Clone, Copy)]
@@ -70,8 +70,8 @@ type OffsetRanges = [(TopicPartition, Interval)];
 ///
 /// # Errors
 /// Refuses if a row might not be written again. Nothing is changed after any error but a failed commit.
-pub async fn reset_and_delete<S: SqlStore>(
-    store: &S,
+pub async fn reset_and_delete(
+    store: &dyn OwnTables,
     reset: &ResetRequest<'_>,
     planned: Vec<OffsetMove>,
     deletion: RowDeletion<'_>,
@@ -105,25 +105,25 @@ pub async fn reset_and_delete<S: SqlStore>(
 
     let mut transaction = store.begin_with_lock_timeout(LOCK_TIMEOUT).await?;
     transaction.forbid_hidden_rows().await?;
-    let moves = reset_within(store, &mut transaction, reset, &guards, RecordTimes::Clear).await?;
+    let moves = reset_within(store, &mut *transaction, reset, &guards, RecordTimes::Clear).await?;
     let ranges = undone_ranges(&moves)?;
-    let locked = &mut Session::<S>::Locked(&mut transaction);
-    check.extend_to(locked, &ranges).await?;
-    tables::check(locked, topic, &ranges, deletion, store.is_replica()).await?;
+    check.extend_to(&mut Session::Locked(&mut *transaction), &ranges).await?;
+    tables::check(&mut Session::Locked(&mut *transaction), topic, &ranges, deletion, store.is_replica())
+        .await?;
     transaction.apply_replica_mode().await?;
     // Rows that refer to others are written after them, so they are deleted first.
     for (table, checked) in deletion.tables.iter().zip(&check.counts).rev() {
-        delete(&mut transaction, table, topic, &ranges, *checked).await?;
+        delete(&mut *transaction, table, topic, &ranges, *checked).await?;
     }
     // A sink that started meanwhile may have updated a row just before it was deleted.
-    check.refuse_other_writers(&mut Session::<S>::Locked(&mut transaction)).await?;
+    check.refuse_other_writers(&mut Session::Locked(&mut *transaction)).await?;
     refuse_expired(deletion.kafka, &ranges).await?;
     warnings.extend(check.warnings());
     let deleted = named(check.counts);
     let summary = Vec::from_iter(deleted.iter().map(|(table, count)| format!("{count} from {table}")));
     let event = Event::RowsDeleted { summary: summary.join(", "), keeps_later_rows };
     let first = &moves[..moves.len().min(1)];
-    write_moves(store, &mut transaction, &event, first).await?;
+    write_moves(store, &mut *transaction, &event, first).await?;
     store.finish(transaction).await?;
     Ok(ResetOutcome { moves, deleted, warnings })
 }
@@ -142,7 +142,7 @@ fn undone_ranges(moves: &[OffsetMove]) -> Result<Vec<(TopicPartition, Interval)>
 
 /// Deletes the rows of the ranges, and refuses if there are more than were checked or if some remain.
 async fn delete(
-    transaction: &mut impl SqlTransaction,
+    transaction: &mut dyn SqlTransaction,
     table: &TableWithSourceOffsets,
     topic: &str,
     ranges: &OffsetRanges,
@@ -187,8 +187,8 @@ async fn refuse_expired(kafka: &TopicRangeReader, ranges: &OffsetRanges) -> Resu
 }
 
 /// Returns a warning for each table that has rows at offsets that the group has not reached.
-async fn later_rows<S: SqlStore>(
-    store: &S,
+async fn later_rows(
+    store: &dyn OwnTables,
     topic: &str,
     ranges: &OffsetRanges,
     tables: &[TableWithSourceOffsets],

@@ -20,7 +20,7 @@ use oncesink_engine::internal::tables::{DEFAULT_HANDLER_TARGET, TableOwners};
 use super::events::{EventQuery, write_event};
 use super::history::{self, GroupHistory};
 use super::members::TablesInUse;
-use super::{Session, SqlStore};
+use super::{OwnTables, Session};
 use crate::statement;
 
 /// A consumer group that may have written the records of a topic into a table.
@@ -115,7 +115,7 @@ pub(crate) struct Writers {
 }
 
 impl Writers {
-    pub(crate) async fn read<S: SqlStore>(session: &mut Session<'_, S>) -> Result<Self, Failure> {
+    pub(crate) async fn read(session: &mut Session<'_>) -> Result<Self, Failure> {
         let histories = history::read(session, None).await?;
         let has_patterns = histories
             .values()
@@ -223,8 +223,8 @@ fn was_swapped_in(owners: &TableOwners, table: &str, group: &str, other: &str) -
 }
 
 /// See [`Tables::declare_access`](oncesink_engine::tables::Tables::declare_access).
-pub(super) async fn declare<S: SqlStore>(
-    store: &S,
+pub(super) async fn declare(
+    store: &dyn OwnTables,
     mut declarations: BTreeSet<(Arc<str>, TableAccess)>,
 ) -> Result<(), Failure> {
     for logged in EventQuery::of(&[EventKind::TableAccess]).group(store.group()).read_from(store).await? {
@@ -238,7 +238,7 @@ pub(super) async fn declare<S: SqlStore>(
     let mut transaction = store.begin_write().await?;
     for (topic, access) in declarations {
         let place = PauseScope::Topic(topic).stored();
-        write_event(store, &mut transaction, &place, &Event::TableAccess(access)).await?;
+        write_event(store, &mut *transaction, &place, &Event::TableAccess(access)).await?;
     }
     store.finish(transaction).await
 }

@@ -148,6 +148,6 @@ fn setup_failure(message: String) -> Failure {
     Failure::new(oncesink_engine::Class::SickObject, message)
 }
 
-fn dialect<S: SqlStore>() -> crate::offsets::Dialect {
-    <S::Transaction as crate::offsets::SqlTransaction>::DIALECT
+fn dialect<S: SqlStore>() -> &'static crate::offsets::Dialect {
+    S::DIALECT
 }

@@ -138,7 +138,7 @@ impl PartitionHistory {
 /// Reads the history of every partition of the group. It also notes whether a partition has dead letters, and
 /// the range of those that `dead-letters replay` has written.
 pub(super) async fn read<S: SqlStore>(tx: &mut S::Tx, group: &str) -> Result<GroupHistory, Failure> {
-    let mut histories = read_group(&mut Session::<S>::Rows(tx), group).await?;
+    let mut histories = read_group(&mut Session::with_rows::<S>(tx), group).await?;
 
     let replayed_offset = format!("CASE WHEN status = '{REPLAYED}' THEN record_offset END");
     let query = format!(

@@ -6,7 +6,7 @@ use oncesink_engine::letters::REPLAYED;
 use oncesink_engine::position::Interval;
 use oncesink_engine::{Failure, TopicPartition};
 
-use crate::offsets::{ResultRow, SqlStore, SqlTransaction};
+use crate::offsets::{ResultRow, SqlStore};
 
 /// A dead letter, without its content.
 pub(super) struct DeadLetterSummary {
@@ -27,7 +27,7 @@ pub(super) async fn letters<S: SqlStore>(
         "SELECT record_offset, status, reason, attempts, {} FROM @dead_letters@
          WHERE consumer_group = $1 AND topic = $2 AND partition_id = $3
            AND record_offset >= $4 AND record_offset < $5",
-        (S::Transaction::DIALECT.milliseconds)("last_seen")
+        (S::DIALECT.milliseconds)("last_seen")
     );
     let values =
         [group.into(), (&*place.topic).into(), place.partition.into(), range.from.into(), range.to.into()];

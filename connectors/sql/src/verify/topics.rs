@@ -42,7 +42,8 @@ pub(super) async fn open<D: VerifiableDatabase>(
 
     // With a key that `run` refuses, a repair would change the wrong rows.
     if request.predecessor.is_none() {
-        let recorded = offsets::keys::read(&mut Session::<D::Store>::Rows(tx), &request.sink.group).await?;
+        let recorded =
+            offsets::keys::read(&mut Session::with_rows::<D::Store>(tx), &request.sink.group).await?;
         topics.iter().try_for_each(|topic| sink.check_keys(topic, &recorded))?;
     }
     Ok(sink)
@@ -59,7 +60,8 @@ async fn open_with_members<D: VerifiableDatabase>(
         return Ok(sink);
     }
 
-    let membership = offsets::members::read(&mut Session::<D::Store>::Rows(tx), &request.sink.group).await?;
+    let membership =
+        offsets::members::read(&mut Session::with_rows::<D::Store>(tx), &request.sink.group).await?;
     sink.open_named(&TableRequest::of_members(membership), tx).await
 }
 

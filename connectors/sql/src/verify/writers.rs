@@ -29,7 +29,7 @@ impl OtherWriters {
         group: &str,
         sources: &Sources,
     ) -> Result<Self, Failure> {
-        let writers = Writers::read(&mut Session::<S>::Rows(tx)).await?;
+        let writers = Writers::read(&mut Session::with_rows::<S>(tx)).await?;
         let topics = sources.topics.keys().map(ToString::to_string).collect();
         Ok(Self { group: group.to_owned(), topics, writers })
     }

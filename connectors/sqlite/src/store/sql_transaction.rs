@@ -14,16 +14,18 @@ use sqlx::{AssertSqlSafe, Executor};
 use super::control_transaction::ControlTransaction;
 use super::tables::{DIALECT, filled, query, row};
 
+/// See [`Dialect::cascading_keys`].
+pub(super) const CASCADING_KEYS: &str =
+    "SELECT 'main', t.name, CAST(k.id AS text), k.[from],
+            COALESCE(k.[to], (SELECT name FROM pragma_table_info(k.[table], 'main') WHERE pk = k.seq + 1))
+       FROM main.sqlite_schema t, pragma_foreign_key_list(t.name, 'main') k
+      WHERE t.type = 'table' AND k.[table] = $1 COLLATE NOCASE AND k.on_delete NOT IN ('RESTRICT', 'NO ACTION')";
+
 #[async_trait]
 impl SqlTransaction for ControlTransaction {
-    const DIALECT: Dialect = DIALECT;
-
-    const CASCADING_KEYS: Option<&'static str> = Some(
-        "SELECT 'main', t.name, CAST(k.id AS text), k.[from],
-                COALESCE(k.[to], (SELECT name FROM pragma_table_info(k.[table], 'main') WHERE pk = k.seq + 1))
-           FROM main.sqlite_schema t, pragma_foreign_key_list(t.name, 'main') k
-          WHERE t.type = 'table' AND k.[table] = $1 COLLATE NOCASE AND k.on_delete NOT IN ('RESTRICT', 'NO ACTION')",
-    );
+    fn dialect(&self) -> &'static Dialect {
+        &DIALECT
+    }
 
     fn names(&self) -> Arc<OwnTableNames> {
         Self::names(self)

@@ -37,6 +37,7 @@ pub(super) const DIALECT: Dialect = Dialect {
     plain_columns: "topic, partition_id, last_offset",
     lost_race: |_| false,
     may_not_create: |_| false,
+    cascading_keys: Some(super::sql_transaction::CASCADING_KEYS),
 };
 
 const MIGRATIONS: &Migrations = &Migrations {
@@ -54,7 +55,7 @@ impl Sqlite {
     pub fn print(&self) -> String {
         format!(
             "PRAGMA journal_mode = WAL;\n\nBEGIN IMMEDIATE;\n\n{}\nCOMMIT;\n",
-            offsets::migration_text::<ControlTransaction>(&self.names, MIGRATIONS)
+            offsets::migration_text(&DIALECT, &self.names, MIGRATIONS)
         )
     }
 
@@ -102,6 +103,7 @@ impl Sqlite {
 impl SqlStore for Sqlite {
     type Transaction = ControlTransaction;
 
+    const DIALECT: &'static Dialect = &DIALECT;
     const INBOX: InboxSql = inbox::SQL;
 
     fn group(&self) -> &str {

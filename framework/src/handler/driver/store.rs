@@ -240,6 +240,7 @@ oncesink_sql::with_shared_methods! {
 impl<D: Driver> SqlStore for DriverStore<D> {
     type Transaction = <D::Database as SqlStore>::Transaction;
 
+    const DIALECT: &'static oncesink_sql::internal::offsets::Dialect = <D::Database as SqlStore>::DIALECT;
     const INBOX: InboxSql = D::Database::INBOX;
     const COMMITS_DDL: bool = D::Database::COMMITS_DDL;
 

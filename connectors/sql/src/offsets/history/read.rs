@@ -9,7 +9,7 @@ use oncesink_engine::{Failure, TopicPartition};
 
 use super::{EVERY_OFFSET, LetterRange, OffsetJump, PartitionHistory, length};
 use crate::offsets::events::{EventQuery, LoggedEvent};
-use crate::offsets::{QueryParameter, Session, SqlStore, SqlTransaction};
+use crate::offsets::{QueryParameter, Session};
 
 /// The history of each partition of one consumer group.
 pub(crate) type GroupHistory = BTreeMap<TopicPartition, PartitionHistory>;
@@ -29,23 +29,20 @@ const KINDS: [EventKind; 11] = [
 ];
 
 /// Reads the history of one consumer group.
-pub(crate) async fn read_group<S: SqlStore>(
-    session: &mut Session<'_, S>,
-    group: &str,
-) -> Result<GroupHistory, Failure> {
+pub(crate) async fn read_group(session: &mut Session<'_>, group: &str) -> Result<GroupHistory, Failure> {
     Ok(read(session, Some(group)).await?.remove(group).unwrap_or_default())
 }
 
 /// Reads the histories of one consumer group or of all groups, and returns them by group.
-pub(crate) async fn read<S: SqlStore>(
-    session: &mut Session<'_, S>,
+pub(crate) async fn read(
+    session: &mut Session<'_>,
     group: Option<&str>,
 ) -> Result<BTreeMap<String, GroupHistory>, Failure> {
     let query = format!(
         "SELECT consumer_group, topic, partition_id, last_offset, cluster_id, topic_id, sink, state,
                 state_reason, {}
          FROM @offsets@ {}",
-        (S::Transaction::DIALECT.milliseconds)("updated_at"),
+        (session.dialect().milliseconds)("updated_at"),
         if group.is_some() { "WHERE consumer_group = $1" } else { "" }
     );
     let values = Vec::from_iter(group.map(QueryParameter::from));

@@ -9,8 +9,8 @@ use oncesink_mapping::internal::ProducedTableRows;
 
 use super::obstacles::rows;
 use super::{OffsetRanges, TableWithSourceOffsets, condition};
+use crate::offsets::Session;
 use crate::offsets::statement::verbatim;
-use crate::offsets::{Session, SqlStore, SqlTransaction};
 
 /// Compares what one table has in the checked ranges with what the records produce.
 pub(super) struct TableEffects<'t> {
@@ -27,14 +27,13 @@ impl<'t> TableEffects<'t> {
     }
 
     /// Counts the values other than NULL that each column has in some ranges.
-    pub(super) async fn add_stored<S: SqlStore>(
+    pub(super) async fn add_stored(
         &mut self,
-        session: &mut Session<'_, S>,
+        session: &mut Session<'_>,
         topic: &str,
         ranges: &OffsetRanges,
     ) -> Result<(), Failure> {
-        let count =
-            |column: &String| format!("count({})", verbatim(&(S::Transaction::DIALECT.quote)(column)));
+        let count = |column: &String| format!("count({})", verbatim(&(session.dialect().quote)(column)));
         let counts = Vec::from_iter(self.table.columns.iter().map(count)).join(", ");
         let (condition, values) = condition(self.table, topic, ranges);
         let query = format!("SELECT {counts} FROM {} WHERE {condition}", verbatim(&self.table.origin.table));

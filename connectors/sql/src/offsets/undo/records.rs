@@ -21,7 +21,7 @@ use crate::bookkeeping::DEAD_LETTERS;
 use crate::offsets::history::{self, GroupHistory, PartitionHistory};
 use crate::offsets::statement::verbatim;
 use crate::offsets::writers::{TableWriter, Writers};
-use crate::offsets::{ResultRow, Session, SqlStore, SqlTransaction, table_owners};
+use crate::offsets::{OwnTables, ResultRow, Session, table_owners};
 
 /// The number of offsets whose rows one query counts. This bounds the memory. It is large because a table
 /// without an index is scanned by each query.
@@ -65,8 +65,8 @@ pub(super) struct RecordCheck<'c> {
 }
 
 impl<'c> RecordCheck<'c> {
-    pub(super) async fn new<S: SqlStore>(
-        store: &'c S,
+    pub(super) async fn new(
+        store: &'c dyn OwnTables,
         reset: &'c ResetRequest<'c>,
         deletion: RowDeletion<'c>,
     ) -> Result<Self, Failure> {
@@ -88,9 +88,9 @@ impl<'c> RecordCheck<'c> {
     }
 
     /// Checks the parts of the ranges that have not been checked yet, and refuses if a row must be kept.
-    pub(super) async fn extend_to<S: SqlStore>(
+    pub(super) async fn extend_to(
         &mut self,
-        session: &mut Session<'_, S>,
+        session: &mut Session<'_>,
         ranges: &OffsetRanges,
     ) -> Result<(), CommandError> {
         while let Some(window) = next_window(&mut self.checked, ranges) {
@@ -104,9 +104,9 @@ impl<'c> RecordCheck<'c> {
 
     /// Reads who else writes the tables. Refuses if their rows cannot be told from ours, or if they may have
     /// changed the rows that were counted so far.
-    pub(super) async fn refuse_other_writers<S: SqlStore>(
+    pub(super) async fn refuse_other_writers(
         &mut self,
-        session: &mut Session<'_, S>,
+        session: &mut Session<'_>,
     ) -> Result<(), CommandError> {
         let topic = &*self.reset.topic.name;
         self.writers = Writers::read(session).await?;
@@ -127,9 +127,9 @@ impl<'c> RecordCheck<'c> {
         self.effects.iter().flat_map(TableEffects::warnings).collect()
     }
 
-    async fn stored_rows<S: SqlStore>(
+    async fn stored_rows(
         &mut self,
-        session: &mut Session<'_, S>,
+        session: &mut Session<'_>,
         window: &OffsetRanges,
     ) -> Result<StoredRows, Failure> {
         let mut rows = StoredRows::new();
@@ -156,9 +156,9 @@ impl<'c> RecordCheck<'c> {
         Ok(rows)
     }
 
-    async fn check_window<S: SqlStore>(
+    async fn check_window(
         &mut self,
-        session: &mut Session<'_, S>,
+        session: &mut Session<'_>,
         mut window: Vec<(TopicPartition, Interval)>,
         mut rows: StoredRows,
     ) -> Result<(), Failure> {
@@ -265,16 +265,16 @@ impl<'c> RecordCheck<'c> {
         (!is_written).then_some(Obstacle::NotWritten)
     }
 
-    async fn dead_letters<S: SqlStore>(
+    async fn dead_letters(
         &self,
-        session: &mut Session<'_, S>,
+        session: &mut Session<'_>,
         part: &Part,
     ) -> Result<BTreeMap<i64, DeadLetter>, Failure> {
         let query = format!(
             "SELECT record_offset, status, {}, record_key, record_value, record_headers FROM @dead_letters@
              WHERE consumer_group = $1 AND topic = $2 AND partition_id = $3
                AND record_offset >= $4 AND record_offset < $5",
-            (S::Transaction::DIALECT.milliseconds)("last_seen")
+            (session.dialect().milliseconds)("last_seen")
         );
         let (place, Interval { from, to }) = (part.topic_partition(), part.interval());
         let values =

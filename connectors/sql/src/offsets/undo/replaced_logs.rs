@@ -8,18 +8,18 @@ use oncesink_engine::store::operator_rules::{OffsetMove, ResetRequest};
 
 use crate::offsets::events::write_moves;
 use crate::offsets::history::{self, PartitionHistory};
-use crate::offsets::{Session, SqlStore};
+use crate::offsets::{OwnTables, Session, SqlTransaction};
 
 /// Writes an event for each partition that a reset moves to a recreated topic, to another cluster or past a
 /// truncation. The reset overwrites the only other evidence of this. A partition at offset 0 counts too,
 /// because it may have been read before an earlier reset.
-pub(in crate::offsets) async fn record_replaced_logs<S: SqlStore>(
-    store: &S,
-    transaction: &mut S::Transaction,
+pub(in crate::offsets) async fn record_replaced_logs(
+    store: &dyn OwnTables,
+    transaction: &mut dyn SqlTransaction,
     reset: &ResetRequest<'_>,
     moves: &[OffsetMove],
 ) -> Result<(), Failure> {
-    let histories = history::read_group(&mut Session::<S>::Locked(transaction), store.group()).await?;
+    let histories = history::read_group(&mut Session::Locked(transaction), store.group()).await?;
     let mut replaced = Vec::new();
     for moved in moves {
         let from = histories.get(&moved.place).and_then(|history| replaced_from(history, reset));

@@ -11,11 +11,11 @@ use super::obstacles::rows;
 use super::{OffsetRanges, RowDeletion, TableWithSourceOffsets, condition, refused, topic_condition};
 use crate::offsets::statement::verbatim;
 use crate::offsets::writers::TableWriter;
-use crate::offsets::{QueryParameter, Session, SqlStore, SqlTransaction};
+use crate::offsets::{QueryParameter, Session};
 
 /// Refuses unless deleting by offset affects exactly the rows of the ranges.
-pub(super) async fn check<S: SqlStore>(
-    session: &mut Session<'_, S>,
+pub(super) async fn check(
+    session: &mut Session<'_>,
     topic: &str,
     ranges: &OffsetRanges,
     deletion: RowDeletion<'_>,
@@ -33,15 +33,16 @@ pub(super) async fn check<S: SqlStore>(
 }
 
 /// Refuses if a foreign key would delete or change rows that are not written again.
-async fn refuse_cascades<S: SqlStore>(
-    session: &mut Session<'_, S>,
+async fn refuse_cascades(
+    session: &mut Session<'_>,
     topic: &str,
     parent: &TableWithSourceOffsets,
     tables: &[TableWithSourceOffsets],
     ranges: &OffsetRanges,
 ) -> Result<(), CommandError> {
-    let Some(query) = S::Transaction::CASCADING_KEYS else { return Ok(()) };
-    let quote = |name: String| verbatim(&(S::Transaction::DIALECT.quote)(&name));
+    let dialect = session.dialect();
+    let Some(query) = dialect.cascading_keys else { return Ok(()) };
+    let quote = |name: String| verbatim(&(dialect.quote)(&name));
 
     let mut keys = BTreeMap::<_, (Vec<String>, Vec<String>)>::new();
     for row in session.fetch(query, &[parent.name.as_str().into()]).await? {
@@ -51,8 +52,8 @@ async fn refuse_cascades<S: SqlStore>(
     }
 
     for ((schema, table, _), (columns, referenced)) in keys {
-        let child = verbatim(&S::Transaction::DIALECT.qualified(&schema, &table));
-        let name = if S::Transaction::DIALECT.one_schema { table } else { format!("{schema}.{table}") };
+        let child = verbatim(&dialect.qualified(&schema, &table));
+        let name = if dialect.one_schema { table } else { format!("{schema}.{table}") };
         let (is_deleted, mut values) = condition(parent, topic, ranges);
         let mut is_affected = format!(
             "({}) IN (SELECT {} FROM {} WHERE {is_deleted})",
@@ -123,8 +124,8 @@ pub(super) fn refuse_updates(table: &str, count: u64, writer: &TableWriter) -> R
 
 /// Refuses if rows without a partition or offset may belong to the range. They cannot be deleted, and would
 /// be written again.
-async fn refuse_untraced_rows<S: SqlStore>(
-    session: &mut Session<'_, S>,
+async fn refuse_untraced_rows(
+    session: &mut Session<'_>,
     topic: &str,
     table: &TableWithSourceOffsets,
     ranges: &OffsetRanges,
@@ -153,8 +154,8 @@ async fn refuse_untraced_rows<S: SqlStore>(
     Ok(())
 }
 
-async fn exists<S: SqlStore>(
-    session: &mut Session<'_, S>,
+async fn exists(
+    session: &mut Session<'_>,
     table: &str,
     condition: &str,
     values: &[QueryParameter<'_>],

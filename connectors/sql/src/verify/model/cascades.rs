@@ -8,7 +8,7 @@ use oncesink_mapping::internal::EncodedRow;
 use super::TableModel;
 use super::key_state::{KeyState, RecordId};
 use super::storage::{EntryKind, Storage, table_of};
-use crate::offsets::{SqlStore, SqlTransaction};
+use crate::offsets::SqlStore;
 use crate::verify::doubts::{Cause, Causes, Doubts, Evidence, Scope};
 
 /// The number of parents that are remembered for a row, and of ancestors that are examined. A row that has
@@ -36,8 +36,8 @@ pub(crate) async fn cascading_keys<S: SqlStore>(
     tx: &mut S::Tx,
     parent: &str,
 ) -> Result<Vec<CascadingKey>, Failure> {
-    let Some(query) = S::Transaction::CASCADING_KEYS else { return Ok(Vec::new()) };
-    let (dialect, mut keys) = (S::Transaction::DIALECT, BTreeMap::<_, BTreeMap<_, _>>::new());
+    let Some(query) = S::DIALECT.cascading_keys else { return Ok(Vec::new()) };
+    let (dialect, mut keys) = (S::DIALECT, BTreeMap::<_, BTreeMap<_, _>>::new());
     for row in S::fetch(tx, query, &[parent.into()]).await? {
         keys.entry((row.text(0)?, row.text(1)?, row.text(2)?))
             .or_default()

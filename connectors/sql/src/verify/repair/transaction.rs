@@ -28,7 +28,11 @@ const SCRIPT_BYTES: usize = 1 << 20;
 
 /// Returns the number of transactions in which tables of a consumer group have been repaired.
 pub(crate) async fn count_repairs<S: SqlStore>(tx: &mut S::Tx, group: &str) -> Result<usize, Failure> {
-    Ok(EventQuery::of(&[EventKind::Repaired]).group(group).read_in(&mut Session::<S>::Rows(tx)).await?.len())
+    Ok(EventQuery::of(&[EventKind::Repaired])
+        .group(group)
+        .read_in(&mut Session::with_rows::<S>(tx))
+        .await?
+        .len())
 }
 
 impl<D: VerifiableDatabase> Verification<'_, D> {
