@@ -14,6 +14,7 @@ pub use crate::runtime::supervisor::{DeliveryGuarantee, TopicIdSupport, refuse_s
 pub use crate::services::operable::observer;
 pub use crate::services::{id_paths, verify};
 pub use crate::util::host::host_name;
+pub use crate::util::ordered::ordered_map;
 pub use crate::util::text_file::read_text;
 pub use crate::util::{manual, names, path};
 

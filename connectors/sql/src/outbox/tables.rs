@@ -108,6 +108,6 @@ pub async fn migrate<S: OutboxStore>(store: &S, keys: &OutboxTableConfig) -> Res
 pub async fn migration_text<S: OutboxStore>(store: &S, keys: &OutboxTableConfig) -> Result<String, Failure> {
     let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
     let (account, names) = (S::account(&mut tx).await?, S::names(&tx));
-    let texts = optional_tables::<S>(keys).into_iter().map(|extra| extra.text(&dialect::<S>(), &names));
+    let texts = optional_tables::<S>(keys).into_iter().map(|extra| extra.text(dialect::<S>(), &names));
     Ok(texts.chain(RelayTableNames::new::<S>(&names, keys).grants(&account)).collect::<Vec<_>>().join("\n"))
 }

@@ -13,6 +13,7 @@ use crate::model::decision::{Decision, Explanation};
 use crate::model::error::{Class, Failure};
 use crate::model::sink::SinkFacts;
 use crate::util::names;
+use crate::util::ordered::ordered_map;
 
 /// What a sink knows about the tables of one topic.
 #[derive(Clone, Debug, Default)]
@@ -161,7 +162,7 @@ impl SinkHazards {
     pub(crate) fn describe<'c>(&self, conflicts: impl IntoIterator<Item = &'c Conflict<'c>>) -> Explanation {
         let by_problem =
             conflicts.into_iter().map(|conflict| (&*conflict.hazard.problem.text, conflict.hazard));
-        let by_problem = BTreeMap::from_iter(by_problem);
+        let by_problem = ordered_map(by_problem);
 
         let mut message = Vec::from_iter(by_problem.keys().copied().take(names::SHOWN)).join("; ");
         if by_problem.len() > names::SHOWN {

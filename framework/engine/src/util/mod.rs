@@ -6,6 +6,7 @@ pub(crate) mod environment;
 pub(crate) mod host;
 pub mod manual;
 pub mod names;
+pub(crate) mod ordered;
 pub(crate) mod partition_log;
 pub mod path;
 pub(crate) mod plural;

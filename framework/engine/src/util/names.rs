@@ -40,8 +40,16 @@ pub fn kept_field(name: &str) -> String {
 /// Joins the first [`SHOWN`] names with commas, and counts the others.
 pub fn list(names: impl IntoIterator<Item = impl Display>) -> String {
     let mut names = names.into_iter();
-    let shown = Vec::from_iter(names.by_ref().take(SHOWN).map(|name| name.to_string())).join(", ");
-    match names.count() {
+    let mut shown = Vec::new();
+    for name in names.by_ref().take(SHOWN) {
+        shown.push(name.to_string());
+    }
+    join_and_count(&shown, names.count())
+}
+
+fn join_and_count(shown: &[String], others: usize) -> String {
+    let shown = shown.join(", ");
+    match others {
         0 => shown,
         others if SHOWN + others >= COLLECTED_MAX => format!("{shown} and many more"),
         others => format!("{shown} and {others} more"),

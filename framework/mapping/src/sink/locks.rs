@@ -14,6 +14,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use oncesink_engine::internal::ordered_map;
+
 use super::steps::{Operation, Step, StepRow};
 use crate::batch::order::WriteOrder;
 use crate::table::column::Table;
@@ -65,15 +67,14 @@ fn can_be_locked<T>(step: &Step<'_, T>) -> bool {
 
 /// Returns the *rank* of each target, which is the first target that has the same table and key columns.
 fn rank_by_target<T: Table>(steps: &[Step<'_, T>]) -> BTreeMap<usize, usize> {
-    let targets =
-        BTreeMap::from_iter(steps.iter().map(|step| (step.table_changes.target, step.table_changes)));
+    let targets = ordered_map(steps.iter().map(|step| (step.table_changes.target, step.table_changes)));
     let mut first_targets = BTreeMap::new();
 
     let with_rank = targets.into_iter().map(|(target, entry)| {
         let rank = first_targets.entry((entry.table.display(), &entry.key)).or_insert(target);
         (target, *rank)
     });
-    with_rank.collect()
+    ordered_map(with_rank)
 }
 
 /// Returns whether these steps lock each key before any higher one. A key that occurs again is locked already.

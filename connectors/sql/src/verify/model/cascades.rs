@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use oncesink_engine::Failure;
+use oncesink_engine::internal::ordered_map;
 use oncesink_mapping::internal::EncodedRow;
 
 use super::TableModel;
@@ -56,7 +57,7 @@ pub(crate) async fn link_cascades<S: SqlStore>(
     tx: &mut S::Tx,
     tables: &mut [TableModel],
 ) -> Result<(), Failure> {
-    let by_name = BTreeMap::from_iter(tables.iter().map(|model| (model.table().display(), model.index)));
+    let by_name = ordered_map(tables.iter().map(|model| (model.table().display(), model.index)));
     let deletes =
         |model: &&TableModel| model.destination.may_delete || model.causes.0.contains_key(&Cause::CustomSql);
     let mut pending = Vec::from_iter(tables.iter().filter(deletes).map(|model| model.table().display()));

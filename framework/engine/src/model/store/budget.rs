@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::settings::defaults::WRITERS;
+use crate::util::ordered::ordered_map;
 
 /// The connections for rows that the sinks without a user's code share.
 const SHARED_ROWS: usize = 12;
@@ -106,7 +107,7 @@ impl ConnectionBudget {
             SessionSharing::Sink => least,
             SessionSharing::Writer => members[0].writers,
         };
-        let quotas = BTreeMap::from_iter(groups.iter().map(|(group, members)| (*group, quota(members))));
+        let quotas = ordered_map(groups.iter().map(|(group, members)| (*group, quota(members))));
 
         let unused = SHARED_ROWS.saturating_sub(quotas.values().sum());
         Self {

@@ -4,6 +4,7 @@
 //!
 //! Invariant: an offset is lowered only from a value for which the command has judged that.
 
+use crate::util::ordered::ordered_map;
 use std::collections::BTreeMap;
 
 use super::leader_epochs::LeaderEpochs;
@@ -33,7 +34,7 @@ pub struct ResetGuards {
 
 impl FromIterator<(i32, ResetGuard)> for ResetGuards {
     fn from_iter<I: IntoIterator<Item = (i32, ResetGuard)>>(guards: I) -> Self {
-        Self { by_partition: BTreeMap::from_iter(guards), ..Self::default() }
+        Self { by_partition: ordered_map(guards), ..Self::default() }
     }
 }
 

@@ -21,6 +21,7 @@ use crate::runtime::supervisor::preflight::StartupCheckReport;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::state::PartitionHalt;
 use crate::runtime::supervisor::watch::BackgroundTaskResult;
+use crate::util::ordered::ordered_map;
 
 const RETRY_AFTER: Duration = Duration::from_secs(2);
 const READ_MAX: Duration = Duration::from_secs(30);
@@ -196,7 +197,7 @@ impl<S: Store> RefusedTopicWatcher<S> {
     ) {
         let now = Instant::now();
         let is_unread = |place: &TopicPartition| held.is_some_and(|held| !held.contains(place));
-        let unread = BTreeMap::from_iter(refused.iter().copied().filter(|(place, _)| is_unread(place)));
+        let unread = ordered_map(refused.iter().copied().filter(|(place, _)| is_unread(place)));
 
         let view = PartitionView { state: StoredState::Refused.as_str(), stored: None, ends: None };
         let mut shown = self.live.partitions();

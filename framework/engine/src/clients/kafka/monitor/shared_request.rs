@@ -6,6 +6,7 @@
 //! Invariants: a caller gets the response to a request that was sent after its call. A key that was in a failed
 //! request is not merged until it has been answered, so a partition without a leader delays other sinks once.
 
+use crate::util::ordered::ordered_map;
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::sync::{Arc, Mutex, Weak};
@@ -114,7 +115,7 @@ impl<K: Clone + Ord, V: Clone> SharedRequest<K, V> {
                 failed_keys.remove(key);
             }
         }
-        Ok(keys.into_iter().zip(values).collect())
+        Ok(ordered_map(keys.into_iter().zip(values)))
     }
 }
 

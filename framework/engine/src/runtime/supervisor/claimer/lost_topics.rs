@@ -4,6 +4,7 @@ use super::*;
 use crate::runtime::supervisor::start_decision::{Decision, History, TopicStart};
 use crate::runtime::supervisor::startup_retry::StartupRetry;
 use crate::util::names;
+use crate::util::ordered::ordered_map;
 
 impl<S: Store> Claimer<S> {
     /// Returns those of the topics without offsets that are held back, or that only a new start may register.
@@ -47,7 +48,7 @@ impl<S: Store> Claimer<S> {
     }
 
     async fn examine(&self, topics: Vec<&TopicFacts>) -> Result<TopicStarts, Failure> {
-        let partitions = BTreeMap::from_iter(topics.into_iter().filter_map(|facts| match facts.state {
+        let partitions = ordered_map(topics.into_iter().filter_map(|facts| match facts.state {
             TopicState::Exists { partitions, .. } => Some((Arc::clone(&facts.name), partitions)),
             _ => None,
         }));

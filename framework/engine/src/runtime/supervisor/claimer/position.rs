@@ -10,6 +10,7 @@ use super::*;
 use crate::clients::kafka::PartitionBounds;
 use crate::model::store::Row;
 use crate::model::store::built_in;
+use crate::util::ordered::ordered_map;
 use crate::util::partition_log::log_partition;
 
 /// A warning is logged once a partition has waited this long for its start and end offsets.
@@ -66,8 +67,7 @@ impl<S: Store> Claimer<S> {
         loop {
             let wanted =
                 claimed.iter().filter(|ClaimedRow { want, claim, .. }| self.current.is(&want.place, *claim));
-            let stored =
-                BTreeMap::from_iter(wanted.map(|claimed| (claimed.want.place.clone(), claimed.row.offset)));
+            let stored = ordered_map(wanted.map(|claimed| (claimed.want.place.clone(), claimed.row.offset)));
             if stored.is_empty() {
                 return BTreeMap::new();
             }

@@ -20,6 +20,7 @@ use crate::runtime::erased::{ErasedStore, OpenSink};
 use crate::runtime::supervisor::starts;
 use crate::runtime::supervisor::table_owners::would_duplicate;
 use crate::util::manual::MOVING_A_TOPIC;
+use crate::util::ordered::ordered_map;
 
 /// The name that all custom statements have in the stored offsets.
 const CUSTOM_SQL: &str = "sql";
@@ -128,7 +129,7 @@ impl MoveCheck<'_> {
         let places = BTreeSet::from_iter(others.iter().map(|other| other.row.place.clone()));
         let places = Vec::from_iter(places);
         let first = starts::resolve(self.monitor, &places, policy).await?;
-        let first = BTreeMap::from_iter(places.iter().zip(first));
+        let first = ordered_map(places.iter().zip(first));
         others.retain(|other| first.get(&other.row.place).is_some_and(|first| *first < other.offset));
         Ok(())
     }

@@ -20,6 +20,7 @@ use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::handover::{HandoverGuard, OwnGroup};
 use crate::runtime::supervisor::starts::{self, places};
 use crate::runtime::supervisor::startup_retry::{AwaitedService, StartupRetry};
+use crate::util::ordered::ordered_map;
 
 type OffsetMap = BTreeMap<TopicPartition, i64>;
 type Histories = BTreeMap<Arc<str>, History>;
@@ -142,8 +143,7 @@ impl StartGuard {
         }
 
         let matching = self.monitor.matching(&self.topics).await.map_err(starts::from_kafka)?;
-        let (histories, _) =
-            self.read_store(store, &BTreeMap::from_iter(matching), &TopicSet::default()).await?;
+        let (histories, _) = self.read_store(store, &ordered_map(matching), &TopicSet::default()).await?;
         for pattern in patterns {
             if !histories
                 .iter()
@@ -245,7 +245,7 @@ impl StartGuard {
         // A target can count as empty only if no offset of its topic is left.
         let examined = evidence.iter().filter(|(_, evidence)| evidence.needs_target());
         let examined = examined.map(|(topic, _)| (Arc::clone(topic), of_topic(stored, topic).is_empty()));
-        let examined = BTreeMap::from_iter(examined);
+        let examined = ordered_map(examined);
         let targets = retry.database(|| self.target.examine(&examined)).await?;
 
         let start = |(topic, evidence): (&Arc<str>, Evidence)| {
