@@ -1,7 +1,7 @@
 //! The guards against duplicates, for the tables that join a pattern.
 
 use super::*;
-use crate::harness::on_all;
+use crate::harness::{on_all, on_both};
 
 on_all!(
     #[slow_on(postgres, mysql)]
@@ -22,9 +22,17 @@ on_all!(
     changed_key_holds_only_its_table,
     #[slow_on(postgres, mysql)]
     table_of_another_group_does_not_join,
-    #[slow_on(mysql, sqlite)]
-    second_group_is_refused_while_the_first_runs,
 );
+
+// Only one process can write a SQLite file.
+mod two_processes {
+    use super::*;
+
+    on_both!(
+        #[slow_on(mysql)]
+        second_group_is_refused_while_the_first_runs,
+    );
+}
 
 async fn filled_table_joins_only_where_a_first_start_would_accept_it<H: TestDatabase>() {
     let mut pipeline = with_tables::<H>(1, BY_TYPE, &["ev_a", "ev_b", "ev_old_backup"]).await;
