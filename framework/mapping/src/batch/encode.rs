@@ -252,8 +252,8 @@ fn not_opened(topic: &str) -> Failure {
 #[derive(Debug)]
 pub struct EncodedBatch {
     /// The changes in the order in which they must be written, each with the index of its target in
-    /// [`TopicMappings::targets`](crate::plan::TopicMappings::targets). A target appears more than once if its records cannot be folded into one
-    /// change per key.
+    /// [`TopicMappings::targets`](crate::plan::TopicMappings::targets). A target appears more than once if
+    /// its records cannot be folded into one change per key.
     pub targets: Vec<(usize, Changes)>,
     /// The counts of written, deleted, skipped and collapsed records.
     pub written: Written,

@@ -84,7 +84,8 @@ impl<S: Store, K: Sink<S>> SinkOpener for TypedConfig<S, K> {
     }
 }
 
-/// What the runtime and the commands ask of an open sink. [`Sink`] and its built-in abilities describe these methods.
+/// What the runtime and the commands ask of an open sink. [`Sink`] and its built-in abilities describe these
+/// methods.
 #[async_trait]
 #[allow(missing_docs)]
 pub trait OpenSink: Any + Send + Sync {
