@@ -28,18 +28,22 @@ pub(crate) fn order(n: u64) -> String {
 pub(crate) struct Orders {
     pub(crate) columns: &'static str,
     pub(crate) record: fn(u64) -> String,
+    /// The number of tables, each of which has its own topic.
+    pub(crate) tables: u64,
+    /// The number of partitions of each topic.
     pub(crate) partitions: i32,
     /// Whether the records are Debezium change events with keys, instead of plain rows.
     pub(crate) are_events: bool,
 }
 
 pub(crate) const NESTED: Orders =
-    Orders { columns: COLUMNS, record: order, partitions: 6, are_events: false };
+    Orders { columns: COLUMNS, record: order, tables: 1, partitions: 6, are_events: false };
 
 /// Orders without a nested object, which a JDBC sink would reject.
 pub(crate) const FLAT: Orders = Orders {
     columns: "order_id text, customer_id bigint, amount numeric(12,2), status text, note text, created_at timestamptz",
     record: flat,
+    tables: 1,
     partitions: 4,
     are_events: false,
 };
@@ -52,6 +56,9 @@ pub(crate) const EVENTS: Orders = Orders {
     are_events: true,
     ..FLAT
 };
+
+/// The same events for a copy of a whole database.
+pub(crate) const COPIED_EVENTS: Orders = Orders { tables: 30, partitions: 1, ..EVENTS };
 
 /// Returns the n-th flat order, which has about 187 bytes.
 pub(crate) fn flat(n: u64) -> String {

@@ -17,7 +17,7 @@ use crate::report::{Figure, NO_TARGET, least, median, most, span};
 use crate::{cost, process, psql};
 
 /// The number of records that are generated at a time.
-const PRODUCE_CHUNK: u64 = 50_000;
+const PRODUCE_CHUNK: usize = 50_000;
 
 /// One run of the command.
 pub(crate) struct Run {
@@ -44,7 +44,8 @@ pub(crate) struct Insert<'s> {
     postgres: &'s PostgresServer,
     pub(crate) orders: Orders,
     pub(crate) schema: Schema,
-    pub(crate) topic: String,
+    /// Each topic has a table of the same name. The view `orders` has the rows of all.
+    pub(crate) topics: Vec<String>,
     rows: u64,
     runs: usize,
 }
@@ -75,7 +76,7 @@ pub(crate) async fn insert(kafka: &KafkaCluster, postgres: &PostgresServer, plan
     let file = folder.path().join("orders.copy");
     // This run warms up the servers, and produces the rows that psql will load.
     insert.run(&Side { writers: 1, binary: process::built() }).await;
-    psql::dump(insert.schema.url(), &file);
+    psql::dump(insert.schema.url(), &insert.topics[0], &file);
 
     let mut by_psql = Vec::new();
     let mut runs: Vec<Vec<Run>> = plan.sides.iter().map(|_| Vec::new()).collect();
@@ -157,30 +158,32 @@ impl<'s> Insert<'s> {
         orders: Orders,
         rows: u64,
     ) -> Self {
-        let topic = kafka.topic("bench_orders", orders.partitions).await;
-        let mut first = 0;
-        while first < rows {
-            let last = rows.min(first + PRODUCE_CHUNK);
-            let records = (first..last).map(|n| {
-                let record = Record::to((n % orders.partitions as u64) as i32).value((orders.record)(n));
-                if orders.are_events { record.key(data::event_key(n)) } else { record }
-            });
-            kafka.produce(&topic, records).await;
-            first = last;
+        let mut topics = Vec::new();
+        for table in 0..orders.tables {
+            let topic = kafka.topic("bench_orders", orders.partitions).await;
+            let numbers = Vec::from_iter((table..rows).step_by(orders.tables as usize));
+            for numbers in numbers.chunks(PRODUCE_CHUNK) {
+                let records = numbers.iter().map(|&n| {
+                    let record = Record::to((n % orders.partitions as u64) as i32).value((orders.record)(n));
+                    if orders.are_events { record.key(data::event_key(n)) } else { record }
+                });
+                kafka.produce(&topic, records).await;
+            }
+            topics.push(topic);
         }
 
         let schema = postgres.schema("bench_insert").await;
-        Self { kafka, postgres, orders, schema, topic, rows, runs: 0 }
+        Self { kafka, postgres, orders, schema, topics, rows, runs: 0 }
     }
 
     /// Returns a configuration with default settings and this number of writers.
     pub(crate) fn config(&self, writers: usize) -> String {
-        let format = if self.orders.are_events { ", format = \"debezium\"" } else { "" };
+        let format = if self.orders.are_events { "table.format = \"debezium\"\n" } else { "" };
         format!(
-            "[kafka]\nbrokers = \"{}\"\n\n[http]\nlisten = \"127.0.0.1:0\"\n\n[sinks.orders]\ntopics = [\"{}\"]\ngroup = \"{}\"\n\
-             writers = {writers}\ntable = {{ table = \"orders\"{format} }}\ntarget = {{ kind = \"postgres\", url = \"{}\" }}\n",
+            "[kafka]\nbrokers = \"{}\"\n\n[http]\nlisten = \"127.0.0.1:0\"\n\n[sinks.orders]\ntopics = {:?}\ngroup = \"{}\"\n\
+             writers = {writers}\n{format}target = {{ kind = \"postgres\", url = \"{}\" }}\n",
             self.kafka.bootstrap(),
-            self.topic,
+            self.topics,
             self.group(),
             self.schema.url(),
         )
@@ -188,25 +191,32 @@ impl<'s> Insert<'s> {
 
     /// Returns the consumer group, which changes whenever the table is emptied.
     pub(crate) fn group(&self) -> String {
-        format!("{}-{}", self.topic, self.runs)
+        format!("{}-{}", self.topics[0], self.runs)
     }
 
-    /// Recreates the table and runs a checkpoint, so that the previous run leaves no work behind.
+    /// Recreates the tables and runs a checkpoint, so that the previous run leaves no work behind.
     pub(crate) async fn reset(&mut self) {
         self.runs += 1;
         let columns = self.orders.columns;
-        let sql = format!(
-            "DROP TABLE IF EXISTS orders; CREATE TABLE orders ({columns}) WITH (autovacuum_enabled = off)"
-        );
-        self.schema.execute(&sql).await;
+        let create = |table: &String| {
+            format!(
+                "DROP TABLE IF EXISTS {table}; CREATE TABLE {table} ({columns}) WITH (autovacuum_enabled = off);"
+            )
+        };
+        let rows = Vec::from_iter(self.topics.iter().map(|table| format!("SELECT xmin, * FROM {table}")));
+
+        let tables = String::from_iter(self.topics.iter().map(create));
+        let view = format!("CREATE VIEW orders AS {}", rows.join(" UNION ALL "));
+        self.schema.execute(&format!("DROP VIEW IF EXISTS orders; {tables} {view}")).await;
         self.schema.execute("CHECKPOINT").await;
     }
 
     async fn psql(&mut self, file: &Path) -> Loaded {
         self.reset().await;
         let before = cost::cpu_with_children(self.postgres.pid());
-        let (url, path) = (self.schema.url().to_owned(), file.to_owned());
-        let seconds = tokio::task::spawn_blocking(move || psql::load(&url, &path)).await.expect("psql");
+        let (url, table, path) = (self.schema.url().to_owned(), self.topics[0].clone(), file.to_owned());
+        let seconds =
+            tokio::task::spawn_blocking(move || psql::load(&url, &table, &path)).await.expect("psql");
         let spent = cost::cpu_with_children(self.postgres.pid()) - before;
 
         let rows = self.rows as f64;

@@ -18,6 +18,7 @@ mod keyed;
 mod latency;
 mod live_load;
 mod loads;
+mod many_tables;
 mod natural_keys;
 mod network;
 mod pairs;
@@ -222,6 +223,11 @@ async fn measure(options: &Options) -> Vec<Figure> {
     }
     for tables in tables::ALL.iter().filter(|tables| options.wants(tables.name)) {
         figures.push(tables.measure(kafka().await, &postgres, rows, options.rounds()).await);
+    }
+
+    for workload in many_tables::ALL.into_iter().filter(|workload| options.wants(workload.name)) {
+        let (servers, base) = ((&**kafka().await, &postgres), options.base.as_deref());
+        figures.extend(workload.measure(servers, base, rows as usize * 3 / 10, options.rounds()).await);
     }
 
     for format in &formats::ALL {

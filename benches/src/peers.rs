@@ -1,5 +1,5 @@
 //! Compares oncesink with a tuned Debezium JDBC sink on Kafka Connect. Both write the same records to the
-//! same table, and their rows are also counted after a `kill -9`.
+//! same tables, and their rows are also counted after a `kill -9`.
 //!
 //! Connect receives the schema once instead of with each record. It is timed over the second half of its
 //! commits, when its JVM has warmed up.
@@ -12,13 +12,14 @@ use oncesink_test_support::postgres::{PostgresServer, address};
 use serde_json::json;
 
 use crate::cost;
-use crate::data::{self, EVENTS, FLAT, Orders};
+use crate::data::{self, COPIED_EVENTS, EVENTS, FLAT, Orders};
 use crate::insert::{Insert, Side};
 use crate::process::{self, TIMEOUT};
 use crate::report::{Figure, NO_TARGET, median, span};
 
 /// The name of each comparison, with its records.
-pub(crate) const ALL: [(&str, Orders); 2] = [("peers", FLAT), ("peers_debezium", EVENTS)];
+pub(crate) const ALL: [(&str, Orders); 3] =
+    [("peers", FLAT), ("peers_debezium", EVENTS), ("peers_copy", COPIED_EVENTS)];
 const ROUNDS: usize = 3;
 /// The number of Connect's tasks, and of oncesink's writers.
 const WRITERS: usize = 2;
@@ -85,12 +86,12 @@ impl Peers<'_> {
         };
 
         // Without its schema, the connector can mistake the table for that of an earlier benchmark.
-        let Insert { schema, topic, .. } = &self.insert;
+        let (schema, topics) = (&self.insert.schema, self.insert.topics.join(","));
         let connector = format!(
             "name={}
              connector.class=io.debezium.connector.jdbc.JdbcSinkConnector
-             topics={topic}
-             collection.name.format={}.orders
+             topics={topics}
+             collection.name.format={}.${{topic}}
              connection.url=jdbc:postgresql://{}/postgres
              connection.username=postgres
              connection.password=none
@@ -114,8 +115,12 @@ impl Peers<'_> {
         eventually(TIMEOUT, async || {
             tokio::time::sleep(Duration::from_millis(500)).await;
             assert!(connect.is_healthy(), "{}", connect.log());
-            let offsets = group.of(&self.insert.topic, self.insert.orders.partitions).await?;
-            (offsets.iter().sum::<i64>() == self.rows as i64).then_some(())
+
+            let mut committed = 0;
+            for topic in &self.insert.topics {
+                committed += group.of(topic, self.insert.orders.partitions).await?.iter().sum::<i64>();
+            }
+            (committed == self.rows as i64).then_some(())
         })
         .await;
     }

@@ -4,14 +4,14 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 /// Writes a table's rows into a file.
-pub(crate) fn dump(url: &str, file: &Path) {
-    run(url, &format!("\\copy orders TO '{}' (FORMAT binary)", file.display()));
+pub(crate) fn dump(url: &str, table: &str, file: &Path) {
+    run(url, &format!("\\copy {table} TO '{}' (FORMAT binary)", file.display()));
 }
 
 /// Loads the file with one binary `\copy`. Returns the seconds that psql reports, which include the commit
 /// but not the startup or the connection.
-pub(crate) fn load(url: &str, file: &Path) -> f64 {
-    seconds(&run(url, &format!("\\copy orders FROM '{}' (FORMAT binary)", file.display())))
+pub(crate) fn load(url: &str, table: &str, file: &Path) -> f64 {
+    seconds(&run(url, &format!("\\copy {table} FROM '{}' (FORMAT binary)", file.display())))
 }
 
 /// Returns the seconds that it takes to read a table with `COPY TO STDOUT`.
