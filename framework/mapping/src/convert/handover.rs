@@ -32,7 +32,12 @@ impl ColumnConverter {
         let offered = self.offer(
             value,
             #[inline(always)]
-            |typed| table.encode_typed(column, typed, out),
+            |typed| match typed {
+                TypedValue::Text(text) => table.encode_typed_text(column, text, out),
+                TypedValue::Int(number) => table.encode_typed_integer(column, number, out),
+                TypedValue::Decimal(number) => table.encode_typed_decimal(column, number, out),
+                other => table.encode_typed(column, other, out),
+            },
         );
         if offered == Some(true) {
             return Ok(());
@@ -72,7 +77,7 @@ impl ColumnConverter {
     }
 
     /// Calls `take` with the typed form of a value, or returns `None` if it has none for this column. Each
-    /// arm has its own call, so that the inlined connector does not have to test the type again.
+    /// arm has its own call, so that the inlined `take` does not have to test the type again.
     #[inline(always)]
     fn offer(&self, value: &Value<'_>, take: impl FnOnce(TypedValue<'_>) -> bool) -> Option<bool> {
         if !self.takes_typed {

@@ -52,8 +52,8 @@ impl ColumnConverter {
         };
 
         // A space, a comma and the letters of AM and PM are in no time of ISO 8601, nor is UTC.
-        let is_unusual =
-            |time: &[u8]| time.iter().any(|byte| matches!(byte, b' ' | b',' | b'M' | b'm' | b'U'));
+        let is_sign = |byte: u8| (byte == b' ') | (byte == b',') | (byte | 0x20 == b'm') | (byte == b'U');
+        let is_unusual = |time: &[u8]| time.iter().fold(false, |found, byte| found | is_sign(*byte));
         match (self.class, text) {
             (Class::Date, [_, _, _, _, b'-', _, _, b'-', _, _]) => false,
             (

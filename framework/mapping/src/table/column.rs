@@ -16,7 +16,7 @@ use crate::dialect::ddl::ColumnAttributes;
 use crate::dialect::mode::Mode;
 use crate::value::non_finite::NonFinite;
 use crate::value::session_zone::SessionZone;
-use crate::value::{ColumnReadOptions, ConversionError, ValueInterpretation};
+use crate::value::{ColumnReadOptions, ConversionError, ScaledDecimal, ValueInterpretation};
 
 /// The properties of a column that a mapping needs.
 #[derive(Clone, Debug)]
@@ -188,6 +188,25 @@ pub trait Table: Any + fmt::Debug + Send + Sync {
     fn encode_typed(&self, column: usize, value: TypedValue<'_>, out: &mut Vec<u8>) -> bool {
         let _ = (column, value, out);
         false
+    }
+
+    /// Calls [`Table::encode_typed`] for a string. The most frequent types have such a method, because its
+    /// instance for a connector has only the code for that type, and takes the value in registers.
+    #[doc(hidden)]
+    fn encode_typed_text(&self, column: usize, text: &str, out: &mut Vec<u8>) -> bool {
+        self.encode_typed(column, TypedValue::Text(text), out)
+    }
+
+    /// Does the same as [`Table::encode_typed_text`] for an integer.
+    #[doc(hidden)]
+    fn encode_typed_integer(&self, column: usize, number: i64, out: &mut Vec<u8>) -> bool {
+        self.encode_typed(column, TypedValue::Int(number), out)
+    }
+
+    /// Does the same as [`Table::encode_typed_text`] for a decimal.
+    #[doc(hidden)]
+    fn encode_typed_decimal(&self, column: usize, number: ScaledDecimal, out: &mut Vec<u8>) -> bool {
+        self.encode_typed(column, TypedValue::Decimal(number), out)
     }
 
     /// Returns further properties of a column's type.
