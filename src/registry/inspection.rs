@@ -64,17 +64,26 @@ impl ErasedSink {
 type OpenedSink = (ErasedSink, ErasedHandle, Box<dyn OpenSink>);
 
 impl dyn AnyConnector + '_ {
-    /// Opens the sink in a transaction that is rolled back, and returns the target of each topic.
+    /// Opens the sink in a transaction that is rolled back, and returns the target of each topic. It reads no
+    /// table of a pattern.
     pub(crate) async fn targets(
         &self,
         sink: &SinkSection,
         topics: &[Arc<str>],
         who: &str,
     ) -> Result<Vec<(Arc<str>, String)>, SinkError> {
-        Ok(self.inspect(sink, topics, who).await?.targets)
+        if sink.target.lacks_connector() {
+            return Ok(self.inspect(sink, topics, who).await?.targets);
+        }
+
+        let names = Vec::from_iter(topics.iter().map(|topic| topic.to_string()));
+        let (erased, tx, opened) = self.open_configured(sink, &names, who).await?;
+        erased.store().rollback(tx).await;
+        Ok(topics.iter().map(|topic| (Arc::clone(topic), opened.target(topic))).collect())
     }
 
-    /// Does the same as [`Self::targets`], and also returns the warnings about the tables.
+    /// Does the same as [`Self::targets`] with the members of patterns, and also returns the warnings about the
+    /// tables.
     pub(crate) async fn inspect(
         &self,
         sink: &SinkSection,

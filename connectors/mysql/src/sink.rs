@@ -60,6 +60,10 @@ impl Database for Mysql {
         catalog::with_time_zone(tx, table).await
     }
 
+    async fn altered_tables(tx: &mut Tx, tables: &[&Table]) -> Result<Option<Vec<bool>>, SinkError> {
+        Ok(catalog::altered_tables(tx, tables).await?)
+    }
+
     async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {
         Ok(catalog::free_table_name(tx, name).await?)
     }

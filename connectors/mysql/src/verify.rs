@@ -146,8 +146,7 @@ impl VerifiableDatabase for Mysql {
         (table.readable, table.auto_increment) = (true, None);
         table.unique.clear();
         table.triggers = None;
-        let replies = tx.run(&catalog::definition_commands(&table)).await.all()?;
-        table.definition = catalog::definition_in(&replies)?;
+        table.definition = catalog::definition(tx, &table).await?;
         Ok(table)
     }
 

@@ -1,9 +1,10 @@
 //! Encodes the steps of a batch as requests. This needs no connection, and happens before the transaction
 //! begins.
 //!
-//! A statement for a whole run of rows costs the server least, but it costs round trips. So if a batch has many
-//! runs, only the long ones get their own statements, and all other rows go into a [`Block`]. The order of the
-//! rows is the same either way. A role that cannot run a block sends a statement for each run, or for each row.
+//! Each run of rows gets its own statements, or goes into a [`Block`] with the runs beside it. [`cost`] says
+//! which is cheaper. A role that cannot run a block sends a statement for each run, or for each row.
+//!
+//! Invariant: the steps and their order do not depend on that choice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
@@ -15,14 +16,15 @@ use oncesink_sql::plan::{EqualKeys, RecordPosition, TopicMappings};
 use crate::block::{Block, BlockBuilder};
 use crate::catalog::Table;
 use crate::changes::{Run, Step};
+use crate::cost::{self, IMPOSSIBLE, Prices};
 use crate::parameter_types::ParameterTypes;
 use crate::parsing;
-use crate::statement::{self, WriteStatement};
+use crate::statement::{self, StatementReuse, WriteStatement};
 
-/// This many runs take about as many round trips as a block. Those that only lock rows are not counted.
-const FEW_RUNS: usize = 4;
-/// A run of this many rows is worth its own statement, even if that splits a block in two.
-const LONG_RUN_ROWS: usize = 500;
+/// A step whose rows need no more runs than this keeps them in the order of their keys.
+const UNGATHERED_RUNS_MAX: usize = 4;
+/// This many rows with the same columns are brought together in one run, and may always have a statement.
+const LARGE_GROUP_ROWS: usize = 500;
 /// The number of different column lists for which the short runs of a table get their own statements.
 const COLUMN_LISTS_MAX: usize = 6;
 
@@ -34,6 +36,8 @@ pub struct EncodedBatch {
     pub(crate) tables: BTreeMap<u32, Arc<Table>>,
     /// The tables for which some request relies on [`Table::omissions`].
     pub(crate) with_omissions: BTreeMap<u32, Arc<Table>>,
+    /// The OIDs of the tables in which a statement that stays prepared finds rows by key.
+    pub(crate) with_kept_lookups: BTreeSet<u32>,
     /// The types for which the parameters of custom statements and expressions were encoded.
     pub(crate) parameter_types: Vec<ParameterTypes>,
     pub(crate) truncates: Vec<(Arc<Table>, RecordPosition)>,
@@ -68,15 +72,17 @@ impl EncodedBatch {
             _ if batch.has_failed_before() => Attempt::Repeated,
             _ => Attempt::First,
         };
-        Ok(Self::new(&BatchChanges::new(mappings, batch, &EqualKeys::default())?, attempt))
+        let changes = BatchChanges::new(mappings, batch, &EqualKeys::default())?;
+        Ok(Self::new(&changes, attempt, mappings.targets().len()))
     }
 
-    pub(crate) fn new(changes: &BatchChanges<Table>, attempt: Attempt) -> Self {
+    /// `open_tables` is the number of tables that compete for the prepared statements of a session.
+    pub(crate) fn new(changes: &BatchChanges<Table>, attempt: Attempt, open_tables: usize) -> Self {
         let mut steps = changes.steps();
         for step in &mut steps {
             // Rows that need few statements anyway stay in the order of their keys.
             if !has_few_shared_runs(step) {
-                step.gather_groups(LONG_RUN_ROWS);
+                step.gather_groups(LARGE_GROUP_ROWS);
             }
         }
         add_lock_steps(&mut steps, statement::locks_in_order);
@@ -100,6 +106,7 @@ impl EncodedBatch {
             requests: Vec::new(),
             tables: tables.map(|table| (table.oid.0, Arc::clone(table))).collect(),
             with_omissions: BTreeMap::new(),
+            with_kept_lookups: BTreeSet::new(),
             parameter_types: parameter_types_of(&runs),
             truncates: truncates.collect(),
             may_fail_to_parse: attempt != Attempt::Last && runs.iter().any(statement::has_parsed_values),
@@ -110,29 +117,25 @@ impl EncodedBatch {
         if attempt == Attempt::Last {
             runs.iter().for_each(|run| plan.add_statements(run.step, parsing::checks(run)));
         }
-        plan.add_runs(&runs, attempt);
+        plan.add_runs(&runs, choose_statements(&runs, attempt, open_tables));
         plan
     }
 
-    fn add_runs(&mut self, runs: &[Run<'_>], attempt: Attempt) {
-        let has_few_runs =
-            runs.iter().filter(|run| run.step.operation != Operation::Lock).count() <= FEW_RUNS;
-
+    /// `statements` has an entry for each run. The rows of a run without statements are written one at a time.
+    fn add_runs(&mut self, runs: &[Run<'_>], statements: Vec<Option<Vec<WriteStatement>>>) {
         let mut block = BlockBuilder::default();
-        for run in runs {
-            let table = &run.step.table_changes.table;
-            let lacks_plpgsql = table.lacks_plpgsql;
-            let is_worth_it = lacks_plpgsql
-                || run.rows.len() >= LONG_RUN_ROWS
-                || (statement::is_long_lock(run) && table.has_plain_lookups() && block.is_empty())
-                || (has_few_runs && (!run.kept.is_empty() || admit_columns(run)))
-                || (attempt != Attempt::First && statement::is_self_referential(run));
-            if is_worth_it && self.add_whole_run(run, &mut block) {
+        for (run, statements) in runs.iter().zip(statements) {
+            if let Some(statements) = statements {
+                self.add_whole_run(run, statements, &mut block);
                 continue;
             }
 
             for (nth, row) in run.rows.iter().enumerate() {
-                if lacks_plpgsql && self.add_whole_run(&run.only(nth), &mut block) {
+                if run.step.table_changes.table.lacks_plpgsql
+                    && let only = run.only(nth)
+                    && let Some(statements) = statement::for_run(&only)
+                {
+                    self.add_whole_run(&only, statements, &mut block);
                     continue;
                 }
                 if block.is_full() {
@@ -144,15 +147,25 @@ impl EncodedBatch {
         self.end_block(&mut block);
     }
 
-    /// Returns false if the run can only be written row by row.
-    fn add_whole_run(&mut self, run: &Run<'_>, block: &mut BlockBuilder<'_>) -> bool {
-        let Some(statements) = statement::for_run(run) else { return false };
+    fn add_whole_run(
+        &mut self,
+        run: &Run<'_>,
+        statements: Vec<WriteStatement>,
+        block: &mut BlockBuilder<'_>,
+    ) {
+        let table = &run.step.table_changes.table;
         self.end_block(block);
-        self.add_statements(run.step, statements);
-        if run.rows.iter().any(|row| row.group.columns.len() < run.columns.len()) {
-            self.rely_on_omissions(&run.step.table_changes.table);
+
+        let mut bound = statements.iter().filter_map(WriteStatement::bound);
+        if run.step.operation != Operation::Insert
+            && bound.any(|bound| bound.prepared == StatementReuse::Named)
+        {
+            self.with_kept_lookups.insert(table.oid.0);
         }
-        true
+        if run.rows.iter().any(|row| row.group.columns.len() < run.columns.len()) {
+            self.rely_on_omissions(table);
+        }
+        self.add_statements(run.step, statements);
     }
 
     fn add_statements(&mut self, step: &Step<'_>, statements: Vec<WriteStatement>) {
@@ -173,6 +186,58 @@ impl EncodedBatch {
     }
 }
 
+/// Returns the statements of each run that should have its own.
+///
+/// Only building the statements of a run shows whether it can have any, and how many. They are built for the
+/// runs that seem worth it, and the choice is repeated with their real costs until it needs no further ones.
+fn choose_statements(
+    runs: &[Run<'_>],
+    attempt: Attempt,
+    open_tables: usize,
+) -> Vec<Option<Vec<WriteStatement>>> {
+    let Some(first) = runs.first() else { return Vec::new() };
+    let prices = Prices::new(&first.step.table_changes.table.link, open_tables);
+    let mut costs = prices.of_runs(runs);
+
+    let needs_statement = |run: &Run<'_>| {
+        run.step.table_changes.table.lacks_plpgsql
+            || (attempt != Attempt::First && statement::is_self_referential(run))
+    };
+    for (_, cost) in runs.iter().zip(&mut costs).filter(|(run, _)| needs_statement(run)) {
+        cost.in_block = IMPOSSIBLE;
+    }
+
+    let mut built = Vec::from_iter(runs.iter().map(|_| None));
+    loop {
+        let are_alone = cost::cheapest(&costs, prices.block);
+
+        let mut has_new_cost = false;
+        for (nth, run) in runs.iter().enumerate() {
+            if !are_alone[nth] || built[nth].is_some() {
+                continue;
+            }
+
+            let may_have_statement = needs_statement(run) || admit_columns(run);
+            built[nth] = may_have_statement.then(|| statement::for_run(run)).flatten();
+            let cost = &mut costs[nth];
+            let estimate = cost.alone;
+            match &built[nth] {
+                Some(statements) => cost.alone = prices.of_statements(run, statements),
+                None => (cost.alone, cost.in_block) = (IMPOSSIBLE, 0),
+            }
+            has_new_cost |= cost.alone > estimate;
+        }
+
+        if !has_new_cost {
+            return built
+                .into_iter()
+                .zip(are_alone)
+                .map(|(built, is_alone)| built.filter(|_| is_alone))
+                .collect();
+        }
+    }
+}
+
 /// Returns the distinct statements whose parameters these runs send.
 fn parameter_types_of(runs: &[Run<'_>]) -> Vec<ParameterTypes> {
     let mut used = BTreeSet::new();
@@ -190,12 +255,16 @@ fn runs_of<'s>(step: &'s Step<'s>, kept: &[usize]) -> Vec<Run<'s>> {
 
 fn has_few_shared_runs(step: &Step<'_>) -> bool {
     let kept = statement::kept_columns(step);
-    !kept.is_empty() && !step.is_ordered && runs_of(step, &kept).len() <= FEW_RUNS
+    !kept.is_empty() && !step.is_ordered && runs_of(step, &kept).len() <= UNGATHERED_RUNS_MAX
 }
 
 /// Returns whether a statement may name the columns of this run. Each list of columns is a new entry in the
 /// server's statement statistics, and a few optional fields make thousands of lists.
 fn admit_columns(run: &Run<'_>) -> bool {
+    if run.rows.len() >= LARGE_GROUP_ROWS || !run.kept.is_empty() {
+        return true;
+    }
+
     let mut lists = run.step.table_changes.table.column_lists.lock().unwrap_or_else(PoisonError::into_inner);
     if lists.len() < COLUMN_LISTS_MAX && !lists.contains(&run.columns) {
         lists.push(run.columns.clone());

@@ -136,7 +136,7 @@ pub(crate) fn failed(doing: &str, table: &Table, error: sqlx::Error) -> SinkErro
     match SinkError::from(error) {
         SinkError::Failed(failure) => {
             let doing = format!("{doing} {}", table.display());
-            let mut failure = failure.context(&doing);
+            let mut failure = failure.context(&doing).of_tables([table.display()]);
             if lacks_type || failure.sql_state.as_deref() == Some(NOT_READY) {
                 failure.class = Class::StaleCatalog;
             }

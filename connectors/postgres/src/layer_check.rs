@@ -2,7 +2,7 @@
 
 /// The modules from the lowest to the highest.
 const LAYERS: &str = "quote partitions types value store parameter_types catalog changes statement parsing \
-    custom_sql execute block encode write search sink verify test_table internal layer_check";
+    custom_sql execute block cost encode write search sink verify test_table internal layer_check";
 
 #[test]
 fn imports_point_only_downwards() {

@@ -24,6 +24,7 @@ mod changes;
 mod parameter_types;
 
 mod block;
+mod cost;
 mod custom_sql;
 mod encode;
 mod execute;

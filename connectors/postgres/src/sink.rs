@@ -43,6 +43,7 @@ impl Database for Postgres {
     ) -> Result<Table, SinkError> {
         let operations = RequiredOperations::from_section(options);
         let mut table = catalog::read(tx, name, section, operations).await?;
+        table.link = tx.link();
 
         catalog::require_private_tables(tx, &table).await?;
         catalog::heirs::spare_copied_heirs(tx, &mut table, options).await?;
@@ -76,6 +77,10 @@ impl Database for Postgres {
         catalog::with_time_zone(tx, table, options).await
     }
 
+    async fn altered_tables(tx: &mut Tx, tables: &[&Table]) -> Result<Option<Vec<bool>>, SinkError> {
+        Ok(catalog::altered_tables(tx, tables).await?)
+    }
+
     /// Returns the full name that a new table would get, or `None` if the name is taken.
     async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {
         Ok(catalog::free_table_name(tx, name).await?)
@@ -99,7 +104,7 @@ impl Database for Postgres {
         tx.disable_jit().await?;
 
         let sql = statement.text(|_| "?".to_owned());
-        let table = custom_sql::prepare(tx, statement).await?;
+        let table = Table { link: tx.link(), ..custom_sql::prepare(tx, statement).await? };
         catalog::statement_with_time_zone(tx, table, &sql).await
     }
 

@@ -194,6 +194,7 @@ impl VerifiableDatabase for Postgres {
         let present = sqlx::query(AssertSqlSafe(FINGERPRINTS.as_str()))
             .persistent(false)
             .bind(vec![table.oid])
+            .bind(Vec::<Oid>::new())
             .fetch_one(tx.sql())
             .await?;
         table.schema = present.try_get("schema")?;
@@ -208,7 +209,7 @@ impl VerifiableDatabase for Postgres {
     }
 
     async fn insert(tx: &mut Tx, table: &Arc<Table>, rows: Changes) -> Result<(), SinkError> {
-        let plan = EncodedBatch::new(&BatchChanges::inserting(table, rows), Attempt::First);
+        let plan = EncodedBatch::new(&BatchChanges::inserting(table, rows), Attempt::First, 1);
         write::send(tx, &plan, &mut Default::default()).await
     }
 

@@ -1,8 +1,9 @@
 //! Sends a batch's statements, and then checks that the tables have not been altered.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use futures_util::StreamExt;
 use oncesink_engine::{Batch, Class, Failure, SinkError, Written};
 use oncesink_sql::internal::sink::Findings;
 use oncesink_sql::plan::Table as _;
@@ -26,12 +27,20 @@ pub(crate) async fn write(tx: &mut Tx, batch: &Batch, plan: &EncodedBatch) -> Re
     plan.summary.result(batch, sent, &findings.missing)
 }
 
-/// Locks the tables of a batch, and checks that its rows were encoded for their current definitions. Their
-/// partitions are left alone.
+/// Locks the tables of a batch in one round trip, and checks that its rows were encoded for their current
+/// definitions. Their partitions are left alone.
 pub(crate) async fn lock_unaltered(tx: &mut Tx, plan: &EncodedBatch) -> Result<(), SinkError> {
-    for table in plan.tables.values().filter(|table| table.may_lock) {
-        let lock = format!("LOCK TABLE ONLY {} IN ROW EXCLUSIVE MODE", table.sql());
-        tx.sql().execute(AssertSqlSafe(lock)).await.map_err(|error| failed("LOCK TABLE", table, error))?;
+    let tables = Vec::from_iter(plan.tables.values().filter(|table| table.may_lock));
+    let lock = |table: &&Arc<Table>| format!("LOCK TABLE ONLY {} IN ROW EXCLUSIVE MODE;", table.sql());
+
+    if let Some(last) = tables.last() {
+        // Each table has its own statement, so that the number of results shows which one has failed.
+        let mut results = tx.sql().execute_many(AssertSqlSafe(String::from_iter(tables.iter().map(lock))));
+        let mut unlocked = tables.iter();
+        while let Some(result) = results.next().await {
+            let table = unlocked.next().unwrap_or(last);
+            result.map_err(|error| failed("LOCK TABLE", table, error))?;
+        }
     }
     check_unaltered(tx, plan).await.map(drop)
 }
@@ -53,7 +62,11 @@ pub(crate) async fn send(tx: &mut Tx, plan: &EncodedBatch, findings: &mut Findin
 
     let now = check_unaltered(tx, plan).await?;
     check_omissions(tx, &plan.with_omissions).await?;
-    tx.needs_guard = needs_guard || now.iter().any(|table| table.may_defer);
+
+    let sizes = Vec::from_iter(now.iter().filter_map(|(oid, table)| Some((*oid, table.bytes?))));
+    tx.replan_for_growth(&sizes).await?;
+
+    tx.needs_guard = needs_guard || now.values().any(|table| table.may_defer);
     Ok(())
 }
 
@@ -63,19 +76,21 @@ pub(crate) async fn send(tx: &mut Tx, plan: &EncodedBatch, findings: &mut Findin
 pub(crate) async fn check_unaltered(
     tx: &mut Tx,
     plan: &EncodedBatch,
-) -> Result<Vec<TableFingerprint>, SinkError> {
+) -> Result<HashMap<Oid, TableFingerprint>, SinkError> {
     parameter_types::check(tx, &plan.parameter_types).await?;
     if plan.tables.is_empty() {
-        return Ok(Vec::new());
+        return Ok(HashMap::new());
     }
 
     let oids: Vec<Oid> = plan.tables.keys().copied().map(Oid).collect();
-    let now = catalog::fingerprints(tx, &oids).await?;
+    let measured =
+        Vec::from_iter(plan.with_kept_lookups.iter().filter(|_| !tx.is_pooled()).copied().map(Oid));
+    let now = catalog::fingerprints(tx, &oids, &measured).await?;
 
-    // The server usually answers in the order of the OIDs, which saves a search among many tables.
-    for (nth, table) in plan.tables.values().enumerate() {
-        let mut candidates = now.get(nth).into_iter().chain(&now);
-        let Some(present) = candidates.find(|present| present.is(table)) else { return Err(altered(table)) };
+    for table in plan.tables.values() {
+        let Some(present) = now.get(&table.oid).filter(|present| present.is(table)) else {
+            return Err(altered(table));
+        };
         if plan.has_upserts && present.has_children && catalog::heirs::has_new_heir_key(tx, table).await? {
             return Err(altered(table));
         }
@@ -102,5 +117,6 @@ pub(crate) async fn check_omissions(
 /// The failure also discards the session. A statement that was prepared while a rule existed stays rewritten,
 /// even after the rule is dropped.
 fn altered(table: &Table) -> SinkError {
-    Failure::new(Class::StaleCatalog, format!("table {} was altered", table.display())).into()
+    let name = table.display();
+    Failure::new(Class::StaleCatalog, format!("table {name} was altered")).of_tables([name]).into()
 }

@@ -46,6 +46,10 @@ impl Database for Sqlite {
         Ok(table)
     }
 
+    async fn altered_tables(tx: &mut Tx, tables: &[&Table]) -> Result<Option<Vec<bool>>, SinkError> {
+        Ok(Some(catalog::altered_tables(tx, tables).await?))
+    }
+
     async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {
         Ok(catalog::free_table_name(tx, name).await?)
     }

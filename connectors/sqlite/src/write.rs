@@ -94,23 +94,19 @@ async fn send(tx: &mut Tx, plan: &BatchChanges, missing: &mut Vec<MissingRow>) -
     Ok(())
 }
 
-/// Fails if a table was altered. Definitions are compared only if the file's schema version has changed.
+/// Fails if a table was altered.
 async fn check_unaltered(tx: &mut Tx, plan: &BatchChanges) -> Result<(), SinkError> {
-    let version = catalog::schema_version(tx).await?;
     let mut compared = std::collections::HashSet::new();
-    for TableChanges { table, .. } in &plan.table_changes {
-        if version != table.schema_version
-            && table.statement.is_none()
-            && compared.insert(&table.name)
-            && catalog::fingerprint(tx, &table.name).await? != table.fingerprint
-        {
-            let mut failure =
-                Failure::new(Class::StaleCatalog, format!("table {} was altered", table.display()));
-            failure.session_alive = true;
-            return Err(failure.into());
-        }
-    }
-    Ok(())
+    let tables = plan.table_changes.iter().map(|table_changes| &*table_changes.table);
+    let tables =
+        Vec::from_iter(tables.filter(|table| table.statement.is_none() && compared.insert(&table.name)));
+
+    let are_altered = catalog::altered_tables(tx, &tables).await?;
+    let Some(nth) = are_altered.iter().position(|is_altered| *is_altered) else { return Ok(()) };
+
+    let name = tables[nth].display();
+    let failure = Failure::new(Class::StaleCatalog, format!("table {name} was altered"));
+    Err(failure.with_live_session().of_tables([name]).into())
 }
 
 struct StepWriter<'w> {
@@ -282,7 +278,10 @@ impl StepWriter<'_> {
                 {
                     data.table.get_or_insert_with(|| table.clone());
                 }
-                SinkError::Failed(failure.context(&format!("{} {table}", self.step.operation.keywords())))
+                failure
+                    .context(&format!("{} {table}", self.step.operation.keywords()))
+                    .of_tables([table])
+                    .into()
             }
             bad => bad,
         }

@@ -15,6 +15,7 @@ pub use crate::services::operable::observer;
 pub use crate::services::{id_paths, verify};
 pub use crate::util::host::host_name;
 pub use crate::util::ordered::ordered_map;
+pub use crate::util::progress::note_progress;
 pub use crate::util::text_file::read_text;
 pub use crate::util::{manual, names, path};
 
@@ -22,7 +23,7 @@ pub use crate::util::{manual, names, path};
 pub mod attempt {
     pub use crate::runtime::erased::{ErasedConfig, ErasedConnector, ErasedHandle, ErasedStore, OpenSink};
     pub use crate::runtime::writer::{
-        CommitGate, DedupeState, EndedAttempt, PhaseDurations, SinkConnection, TransactionOutcome,
+        CommitGate, DedupeState, EndedAttempt, PhaseDurations, Reopening, SinkConnection, TransactionOutcome,
         WriteAttempt, open_on,
     };
 }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use oncesink_engine::config::OnBadRecord;
 use oncesink_engine::internal::SuspectedCause;
 use oncesink_engine::internal::attempt::{
-    CommitGate, EndedAttempt, ErasedConnector, PhaseDurations, SinkConnection, TransactionOutcome,
+    CommitGate, EndedAttempt, ErasedConnector, PhaseDurations, Reopening, SinkConnection, TransactionOutcome,
     WriteAttempt,
 };
 use oncesink_engine::internal::custom_sink::{DEFAULT_TIMEOUT, copy_failure};
@@ -152,7 +152,7 @@ impl<S: Store> SimulatedOwner<S> {
             batch: Batch::new(parts),
             gate: Arc::new(CommitGate::default()),
             policy: self.policy,
-            must_reopen_sink: std::mem::take(&mut self.reread),
+            reopening: if std::mem::take(&mut self.reread) { Reopening::All } else { Reopening::Never },
             call_max: CALL_TIMEOUT,
             next_sink_number: self.attempts,
             sink: None,
@@ -168,7 +168,7 @@ impl<S: Store> SimulatedOwner<S> {
     /// Takes back the connection from a finished transaction, and returns the outcome.
     pub(crate) fn finish_attempt(
         &mut self,
-        EndedAttempt { attempt, connection, outcome }: EndedAttempt,
+        EndedAttempt { attempt, connection, outcome, .. }: EndedAttempt,
     ) -> TransactionOutcome {
         self.connection = connection;
         if matches!(outcome, TransactionOutcome::Committed(_)) {

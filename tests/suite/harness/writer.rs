@@ -19,7 +19,7 @@ use oncesink::sqlite::{Sqlite, SqliteConfig};
 use oncesink::store::{Claim, Fence, Identity, Starts, Step, Store, TopicIdentity, Wanted};
 use oncesink::{BadRecord, Batch, Class, Failure, Part, Sink, SliceBuilder, TopicPartition, async_trait};
 use oncesink_engine::internal::attempt::{
-    ErasedConnector, PhaseDurations, SinkConnection, TransactionOutcome, WriteAttempt,
+    ErasedConnector, PhaseDurations, Reopening, SinkConnection, TransactionOutcome, WriteAttempt,
 };
 use oncesink_test_support::unique;
 
@@ -43,6 +43,33 @@ pub(crate) struct Settings<'s> {
     pub(crate) topics: BTreeSet<String>,
     /// The number of partitions of each topic.
     pub(crate) partitions: i32,
+}
+
+/// The round trip that a Postgres store assumes. It decides whether a run of rows gets its own statement or goes
+/// into a block, and must never change a row.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Distance {
+    Near,
+    Far,
+}
+
+impl Distance {
+    /// Returns the distances that make a difference for a database.
+    pub(crate) fn all_for(url: &str) -> &'static [Self] {
+        if url.starts_with("postgres") { &[Self::Near, Self::Far] } else { &[Self::Near] }
+    }
+
+    /// Returns each distance for every second seed.
+    pub(crate) fn of_seed(seed: u64) -> Self {
+        if seed.is_multiple_of(2) { Self::Near } else { Self::Far }
+    }
+
+    fn round_trip(self) -> Duration {
+        match self {
+            Self::Near => Duration::from_micros(100),
+            Self::Far => Duration::from_millis(20),
+        }
+    }
 }
 
 /// Creates the internal tables, unless they exist.
@@ -80,6 +107,11 @@ impl Writer {
 
     /// Claims all partitions, connects and opens the sink.
     pub(crate) async fn connect(settings: &Settings<'_>) -> Result<Self, String> {
+        Self::connect_at(settings, Distance::Near).await
+    }
+
+    /// Like [`Self::connect`], for a server at any distance.
+    pub(crate) async fn connect_at(settings: &Settings<'_>, distance: Distance) -> Result<Self, String> {
         let url = settings.url;
         let group = unique("writer");
         let connector = if url.starts_with("mysql:") {
@@ -91,7 +123,7 @@ impl Writer {
         } else {
             let mut config = postgres_config(url);
             config.pooler = settings.is_pooled;
-            let store = Postgres::new(config, &group).unwrap();
+            let store = Postgres::new(config, &group).unwrap().assuming_round_trip(distance.round_trip());
             Claimed::boxed::<_, oncesink_postgres::TableSink<Mappings>>(store, &group, settings).await
         };
 
@@ -215,6 +247,9 @@ struct Claimed {
     connector: ErasedConnector,
     fences: BTreeMap<TopicPartition, Fence>,
     connection: Option<SinkConnection>,
+    /// How to open the sink again if the outcome of the last attempt is not trusted.
+    reopening: Reopening,
+    attempts: u64,
 }
 
 impl Claimed {
@@ -250,13 +285,20 @@ impl Claimed {
             move || serde_json::from_str(&mappings).map_err(|error| Failure::fatal(error.to_string()));
         let connector =
             ErasedConnector::new::<S, K>(Arc::new(store), Arc::new(config), Duration::from_secs(300));
-        Box::new(Self { connector, fences: fences.collect(), connection: None })
+        Box::new(Self {
+            connector,
+            fences: fences.collect(),
+            connection: None,
+            reopening: Reopening::All,
+            attempts: 0,
+        })
     }
 }
 
 #[async_trait(?Send)]
 impl Connector for Claimed {
     async fn attempt(&mut self, batch: Batch, reread: bool) -> TransactionOutcome {
+        self.attempts += 1;
         let step = |part: &Part| Step {
             place: part.topic_partition().clone(),
             fence: self.fences[part.topic_partition()],
@@ -275,14 +317,14 @@ impl Connector for Claimed {
             accepted_rows: AcceptedRows::None,
             swaps: None,
             gaps: None,
-            must_reopen_sink: reread,
+            reopening: if reread { std::mem::take(&mut self.reopening) } else { Reopening::Never },
             call_max: Duration::from_secs(300),
-            next_sink_number: 0,
+            next_sink_number: self.attempts,
             sink: None,
             took: PhaseDurations::default(),
         };
         let ended = attempt.run(self.connection.take()).await;
-        self.connection = ended.connection;
+        (self.connection, self.reopening) = (ended.connection, ended.reopening);
         ended.outcome
     }
 }

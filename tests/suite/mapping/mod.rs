@@ -17,6 +17,7 @@ mod heirs;
 mod laws;
 mod lock_order;
 mod lone_tombstones;
+mod many_tables;
 mod migrations;
 mod natural_keys;
 mod neighbours;

@@ -1,4 +1,4 @@
-//! The number of round trips does not grow with the variety of the records in a batch.
+//! To a distant server, the number of round trips does not grow with the variety of the records in a batch.
 //!
 //! Each test counts the round trips for one full batch of a workload, including its retries, offsets and dead
 //! letters. Run the tests with `--nocapture` to see the counts.
@@ -11,7 +11,7 @@ use oncesink_test_support::database::Session;
 use oncesink_test_support::proxy::DelayProxy;
 use oncesink_test_support::workloads::{self, PARTITIONS};
 
-use crate::harness::writer::{Message, Settings, Writer};
+use crate::harness::writer::{Distance, Message, Settings, Writer, migrate};
 
 /// The size of the first batch. It prepares statements, so it may take as many round trips as two full ones.
 const FIRST_BATCH: usize = 2000;
@@ -37,7 +37,8 @@ async fn count(name: &str, database: &str, url: &str, is_pooled: bool) {
     let topics = messages.iter().map(|message| message.place.topic.to_string()).collect();
     let settings =
         Settings { url: proxy.url(), is_pooled, mappings: &backlog.mapping, topics, partitions: PARTITIONS };
-    let mut writer = Writer::start(&settings).await.unwrap();
+    migrate(url).await;
+    let mut writer = Writer::connect_at(&settings, Distance::Far).await.unwrap();
 
     let mut write = async |batch: &[Message], limit: u64| {
         let before = proxy.round_trips();

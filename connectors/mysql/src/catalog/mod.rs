@@ -9,6 +9,7 @@
 
 mod attributes;
 mod behaviour;
+mod comparison;
 pub(crate) mod declared;
 mod delete_action;
 mod listing;
@@ -33,15 +34,14 @@ use oncesink_sql::plan::{self, Cell, ColumnTypeDetail, Mode, TypedValue};
 use oncesink_sql::statement::Statement;
 use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
+pub(crate) use comparison::{Comparison, altered_tables};
 pub(crate) use delete_action::{delete_action, grant_for_foreign_keys};
-pub(crate) use listing::{Listing, TableGroup};
+pub(crate) use listing::Listing;
 pub(crate) use named_tables::{find_tables, hidden_tables};
 pub(crate) use nontransactional::check_written_table;
 pub(crate) use objects::{disabled_actions, hidden_triggers, read_objects, wasted_ids};
 pub(crate) use procedures::committing_procedures;
-pub(crate) use read::{
-    RequiredOperations, creation_in, definition_commands, definition_in, free_table_name, read,
-};
+pub(crate) use read::{RequiredOperations, definition, free_table_name, read};
 pub(crate) use time_zone::with_time_zone;
 pub(crate) use triggers::{CatalogTrigger, runs_user_code};
 pub(crate) use unique::UniqueIndex;
@@ -90,6 +90,10 @@ pub struct Table {
     pub(crate) definition: String,
     /// The time at which the table was created. It tells the table from an identical one that takes its name.
     pub(crate) created: Option<i64>,
+    /// The server from which the table was read.
+    pub(crate) server: Option<crate::store::ServerInfo>,
+    /// The number of tables in its database, once a [`Comparison`] has needed it.
+    pub(crate) database_size: std::sync::OnceLock<usize>,
     /// For each column, whether a statement can write DEFAULT or keep the stored value for a row that omits
     /// the column. Rows with different columns can then share a statement.
     pub(crate) omissions: omissions::Omissions,

@@ -15,7 +15,7 @@ use super::omissions::Omissions;
 use super::{CatalogTrigger, Table, UniqueIndex, behaviour};
 use crate::error_numbers::{ER_COLUMNACCESS_DENIED_ERROR, ER_TABLEACCESS_DENIED_ERROR};
 use crate::quote;
-use crate::store::script::{Command, Reply};
+use crate::store::script::Command;
 use crate::store::{Tx, replication};
 use crate::types::{CatalogColumnType, ColumnType};
 use crate::value::WireType;
@@ -153,6 +153,7 @@ pub(crate) async fn read(
         is_mariadb: tx.server().is_mariadb,
         truncates_times: tx.server().is_mariadb,
         name_ignores_case: session.folds,
+        server: Some(tx.server().clone()),
         ..Table::default()
     };
     refuse_unfit(&table, &relation)?;
@@ -181,10 +182,9 @@ pub(crate) async fn read(
 }
 
 /// Returns the output of SHOW CREATE TABLE, without the AUTO_INCREMENT counter.
-async fn definition(tx: &mut Tx, table: &Table) -> Result<String, sqlx::Error> {
+pub(crate) async fn definition(tx: &mut Tx, table: &Table) -> Result<String, sqlx::Error> {
     let show = format!("SHOW CREATE TABLE {}", table.sql());
-    let row = tx.sql().fetch_one(AssertSqlSafe(show)).await?;
-    Ok(without_counter(row.try_get_unchecked(1)?))
+    definition_in(&tx.sql().fetch_one(AssertSqlSafe(show)).await?)
 }
 
 /// Explains a failed SHOW CREATE TABLE. Column-level grants let an account write to a table, but not read its
@@ -215,22 +215,18 @@ pub(super) fn grantee(account: &str) -> String {
     account.split('@').map(quote::identifier).collect::<Vec<_>>().join("@")
 }
 
-/// Returns the statements that lock a table's metadata until the end of the transaction, and show its
-/// definition. A statement that affects no rows takes the lock. If the account may not read the table, that
-/// statement is an EXPLAIN of an INSERT.
-pub(crate) fn definition_commands<'v>(table: &Table) -> [Command<'v>; 2] {
+/// Returns a statement that affects no rows, but locks a table's metadata until the end of the transaction. If
+/// the account may not read the table, it is an EXPLAIN of an INSERT.
+pub(super) fn metadata_lock(table: &Table) -> Command<'static> {
     let name = table.sql();
-    let hold = if table.readable {
-        format!("SELECT 1 FROM {name} LIMIT 0")
-    } else {
-        format!("EXPLAIN INSERT INTO {name} () VALUES ()")
-    };
-    [Command::new(hold), Command::query(format!("SHOW CREATE TABLE {name}"))]
+    Command::new(match table.readable {
+        true => format!("SELECT 1 FROM {name} LIMIT 0"),
+        false => format!("EXPLAIN INSERT INTO {name} () VALUES ()"),
+    })
 }
 
-/// Returns the definition from the replies to [`definition_commands`].
-pub(crate) fn definition_in(replies: &[Reply]) -> Result<String, sqlx::Error> {
-    let row = replies.last().and_then(|reply| reply.rows.first()).ok_or(sqlx::Error::RowNotFound)?;
+/// Returns the definition in a row of SHOW CREATE TABLE.
+pub(super) fn definition_in(row: &MySqlRow) -> Result<String, sqlx::Error> {
     Ok(without_counter(row.try_get_unchecked(1)?))
 }
 
@@ -241,7 +237,7 @@ async fn creation(tx: &mut Tx, table: &Table) -> Result<Option<i64>, sqlx::Error
 }
 
 /// Returns the time in a table's row of [`Listing::CREATIONS`](super::Listing::CREATIONS).
-pub(crate) fn creation_in(row: Option<&MySqlRow>) -> Result<Option<i64>, sqlx::Error> {
+pub(super) fn creation_in(row: Option<&MySqlRow>) -> Result<Option<i64>, sqlx::Error> {
     row.map_or(Ok(None), |row| row.try_get_unchecked(0))
 }
 

@@ -15,7 +15,7 @@ use sqlx::{Column as _, Row as _};
 use super::by_key;
 use super::forecast::{Forecast, Lookup};
 use super::sql_builder::{SqlBuilder, name};
-use crate::catalog::{self, CatalogTrigger, Listing, Table, TableGroup};
+use crate::catalog::{Comparison, Table};
 use crate::changes::Step;
 use crate::store::Tx;
 use crate::store::script::Command;
@@ -37,26 +37,12 @@ pub(super) async fn check<'p>(
 ) -> Result<(IndexedOperations, Forecast), Failure> {
     let targets: BTreeMap<usize, &Table> =
         steps.iter().map(|step| (step.table_changes.target, &*step.table_changes.table)).collect();
-    let mut tables: Vec<&Table> = targets.into_values().filter(|table| table.statement.is_none()).collect();
-    tables.sort_by_key(|table| (&table.schema, &table.name));
-    tables.dedup_by(|one, other| std::ptr::eq(*one, *other));
-    let mut commands: Vec<_> = tables.iter().flat_map(|table| catalog::definition_commands(table)).collect();
+    let tables = targets.into_values().filter(|table| table.statement.is_none()).collect();
 
-    // A definition does not show the triggers. They cannot affect the steps if there are only plain inserts,
-    // but replacing one can end the sharing of sessions.
+    // Triggers cannot affect the steps if there are only plain inserts.
     let triggers_matter = steps.len() > 1 || steps.iter().any(|step| !step.table_changes.key.is_empty());
-    let mut watched = tables.clone();
-    watched.retain(|table| {
-        let behaviour = &table.behaviour;
-        !behaviour.may_have_unlisted_triggers && (triggers_matter || !behaviour.triggers.is_empty())
-    });
-    let (watched, first_triggers) = (TableGroup::all(&watched), commands.len());
-    commands.extend(watched.iter().map(|group| Command::query(group.query(&Listing::TRIGGERS))));
-
-    // Neither does it show that another table has taken the name.
-    let permanent = Vec::from_iter(tables.iter().copied().filter(|table| !table.is_temporary()));
-    let (permanent, first_creation) = (TableGroup::all(&permanent), commands.len());
-    commands.extend(permanent.iter().map(|group| Command::query(group.query(&Listing::CREATIONS))));
+    let comparison = Comparison::locking(tables, triggers_matter);
+    let mut commands = comparison.commands();
 
     let first_plan = commands.len();
     let mut explained = Vec::new();
@@ -71,22 +57,11 @@ pub(super) async fn check<'p>(
     commands.extend(lookup.commands(tx.server()));
 
     let replies = tx.run(&commands).await;
-    for (table, replies) in tables.iter().zip(replies.succeeded.chunks_exact(2)) {
-        if catalog::definition_in(replies)? != table.definition {
-            return Err(altered(table));
-        }
-    }
-    for (group, reply) in watched.iter().zip(replies.succeeded.iter().skip(first_triggers)) {
-        if let Some(table) = group.first_changed(&reply.rows, CatalogTrigger::are_unchanged)? {
-            return Err(altered(table));
-        }
-    }
-    for (group, reply) in permanent.iter().zip(replies.succeeded.iter().skip(first_creation)) {
-        if let Some(table) = group.first_changed(&reply.rows, has_same_creation)? {
-            return Err(altered(table));
-        }
+    if let Some(table) = comparison.altered(&replies.succeeded)?.first() {
+        return Err(altered(table));
     }
 
+    let failed_table = comparison.table_of(replies.succeeded.len()).map(Table::display);
     let failed_lookup =
         replies.succeeded.len().checked_sub(first_lookup).and_then(|nth| lookup.changes_of(nth));
     let replies = replies.all().map_err(|error| match failed_lookup {
@@ -95,7 +70,7 @@ pub(super) async fn check<'p>(
             Operation::Lock.keywords(),
             table_changes.table.display()
         )),
-        None => error.into(),
+        None => Failure::from(error).of_tables(failed_table),
     })?;
 
     let mut indexed = IndexedOperations::new();
@@ -107,13 +82,9 @@ pub(super) async fn check<'p>(
     Ok((indexed, lookup.into_forecast(steps, &replies[first_lookup..])?))
 }
 
-fn has_same_creation(table: &Table, rows: &[&MySqlRow]) -> Result<bool, sqlx::Error> {
-    Ok(catalog::creation_in(rows.first().copied())? == table.created)
-}
-
 fn altered(table: &Table) -> Failure {
     let message = format!("table {} was altered", table.display());
-    Failure::new(Class::StaleCatalog, message).with_live_session()
+    Failure::new(Class::StaleCatalog, message).with_live_session().of_tables([table.display()])
 }
 
 /// Returns the step with the most keys for each target and operation, because it is the likeliest to scan.

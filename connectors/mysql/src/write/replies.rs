@@ -108,5 +108,7 @@ fn failed(step: &Step<'_>, error: sqlx::Error) -> Failure {
         data.table.take_if(|named| *named == table.name);
         data.table.get_or_insert_with(|| table.display());
     }
-    failure.context(&format!("{} {}", step.operation.keywords(), table.display()))
+    failure
+        .context(&format!("{} {}", step.operation.keywords(), table.display()))
+        .of_tables([table.display()])
 }

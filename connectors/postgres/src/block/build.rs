@@ -13,7 +13,7 @@ use crate::statement::single_row::{RowStatements, Shape};
 
 /// The number of steps after which a block is full. The server plans the statements again for each block, so
 /// a plan for a small table is not used for long while the table grows.
-const STEPS_MAX: usize = 5000;
+pub(crate) const STEPS_MAX: usize = 5000;
 
 #[derive(Default)]
 pub(crate) struct BlockBuilder<'c> {
@@ -40,10 +40,6 @@ struct RowStep<'c> {
 }
 
 impl<'c> BlockBuilder<'c> {
-    pub(crate) fn is_empty(&self) -> bool {
-        self.steps.is_empty()
-    }
-
     pub(crate) fn is_full(&self) -> bool {
         self.steps.len() >= STEPS_MAX || self.arrays >= PARAMETERS_MAX
     }

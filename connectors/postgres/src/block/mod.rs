@@ -18,7 +18,7 @@ use std::sync::Arc;
 use oncesink_sql::internal::sink::Operation;
 use oncesink_sql::plan::RecordPosition;
 
-pub(crate) use build::BlockBuilder;
+pub(crate) use build::{BlockBuilder, STEPS_MAX};
 
 use crate::catalog::Table;
 use crate::statement::BoundStatement;

@@ -44,7 +44,7 @@ use sqlx::postgres::types::Oid;
 
 pub(crate) use conflicts::{ConflictIndex, find_taken_ids};
 pub(crate) use delete_action::delete_action;
-pub(crate) use fingerprint::{FINGERPRINTS, TableFingerprint, fingerprints};
+pub(crate) use fingerprint::{FINGERPRINTS, TableFingerprint, altered_tables, fingerprints};
 pub(crate) use hidden_rows::may_hide_rows;
 pub(crate) use identity::check_replica_identity;
 pub(crate) use named_tables::find_tables;
@@ -61,6 +61,7 @@ pub(crate) use user_code::{may_run_queries, runs_user_code};
 
 use crate::parameter_types::ParameterTypes;
 use crate::partitions::partitions_of;
+use crate::store::Link;
 use crate::types::{BUILT_IN, ColumnType, ScalarType, TextCast};
 use crate::value;
 
@@ -93,9 +94,10 @@ pub struct Table {
     pub(crate) oid: Oid,
     pub(crate) schema: String,
     pub(crate) name: String,
-    /// A string that changes when the table is altered. It includes the table's OID, and each column's name,
-    /// type, modifier, collation, nullability and generation.
+    /// A string that changes when the table is altered. It includes the table's OID.
     pub(crate) fingerprint: String,
+    /// The time at which the server started, which tells it from another server.
+    pub(crate) server_start: String,
     /// Set if this describes a custom statement from the configuration instead of a table.
     pub(crate) statement: Option<CustomStatement>,
     /// The types on which the parameter columns rely, for the custom statement or for each expression.
@@ -168,6 +170,8 @@ pub struct Table {
     pub(crate) lacks_plpgsql: bool,
 
     // State that changes while the sink runs.
+    /// The way to the server of the store that has read the table.
+    pub(crate) link: Arc<Link>,
     /// Set once the server has rejected `SELECT ... FOR UPDATE` on the table, as TimescaleDB and Citus do.
     pub(crate) rejects_row_locks: Arc<AtomicBool>,
     /// A bounded set of the column lists that may have their own statement even if few rows set them.

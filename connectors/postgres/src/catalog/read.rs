@@ -15,6 +15,7 @@ use sqlx::postgres::PgRow;
 use sqlx::postgres::types::Oid;
 use sqlx::{AssertSqlSafe, Row};
 
+use super::fingerprint::SERVER_START;
 use super::omission::{self, Omission};
 use super::requirements::{RequiredOperations, check_durability, check_relation, table_error};
 use super::triggers::{self, TRIGGERS, with_user_triggers};
@@ -171,8 +172,7 @@ pub(crate) async fn read(
         table.heir_keys = super::heirs::read(tx, &table).await?;
     }
 
-    // The fingerprint is aggregated over the columns, so a table without columns has none.
-    if table.fingerprint.is_empty() {
+    if table.columns.is_empty() {
         let problem = format!("has no columns. Add them with ALTER TABLE {} ADD COLUMN ..", table.sql());
         return Err(table_error(&table, &problem));
     }
@@ -228,6 +228,7 @@ fn table_from_relation(relation: &PgRow, is_replica: bool) -> Result<Table, sqlx
         may_be_published: relation.try_get("has_publications")?,
         runs_user_code: relation.try_get("runs_user_code")?,
         fingerprint: relation.try_get("fingerprint")?,
+        server_start: relation.try_get("server_start")?,
         ..Table::default()
     })
 }
@@ -362,7 +363,7 @@ async fn read_partitioning(tx: &mut Tx, table: &mut Table) -> Result<(), sqlx::E
 /// SELECT found.*,
 ///        (WITH RECURSIVE reached AS (..), tree AS (..), .. SELECT ..) AS runs_user_code,
 ///        (WITH RECURSIVE reached AS (..) SELECT ..) AS triggers,
-///        .. AS fingerprint, .. AS unique_indexes
+///        .. AS fingerprint, .. AS server_start, .. AS unique_indexes
 ///   FROM (RELATION) found
 /// ```
 ///
@@ -381,7 +382,7 @@ fn relation_query() -> String {
     with_user_triggers(&format!(
         "SELECT found.*, ({REACHED_TABLES}, {RUNS_USER_CODE}) AS runs_user_code,
                 ({REACHED_TABLES} {TRIGGERS}) AS triggers,
-                COALESCE((SELECT f.fingerprint FROM ({fingerprint}) f), '') AS fingerprint,
+                (SELECT f.fingerprint FROM ({fingerprint}) f) AS fingerprint, {SERVER_START} AS server_start,
                 to_json(ARRAY(SELECT json_build_array(u.columns, u.is_primary, u.nondeterministic_name)
                                 FROM ({UNIQUE}) u))::text AS unique_indexes
            FROM ({relation}) found"

@@ -125,7 +125,7 @@ fn update_where(run: &Run<'_>, is_updated: Option<&str>) -> Option<Vec<WriteStat
 
 /// Returns whether a run locks enough rows to be worth planning a statement for. The limit is lower with a
 /// timestamp trigger, where almost every batch with a delete locks its rows.
-pub(crate) fn is_long_lock(run: &Run<'_>) -> bool {
+fn is_long_lock(run: &Run<'_>) -> bool {
     let triggers = &run.step.table_changes.table.behaviour.triggers;
     let rows_min = if triggers.iter().any(|trigger| trigger.is_timestamp) { 50 } else { 500 };
     run.step.operation == Operation::Lock && run.rows.len() >= rows_min

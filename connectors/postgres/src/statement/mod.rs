@@ -23,7 +23,6 @@ mod taken_ids;
 
 pub(crate) use array::{RowSource, append_cell};
 pub(crate) use heirs::is_upsert;
-pub(crate) use lookup::is_long_lock;
 pub(crate) use shared_upsert::kept_columns;
 
 use oncesink_sql::internal::sink::{MissingRow, Operation};
@@ -51,6 +50,17 @@ pub(crate) enum WriteStatement {
     Probe { query: BoundStatement, sources: Vec<(i32, MissingRow)>, locks_rows: bool },
     /// A query that only parses the values of a column, to find out whether the server accepts them.
     Parse { column: usize, query: BoundStatement },
+}
+
+impl WriteStatement {
+    /// Returns the statement with its parameters, unless it is a COPY.
+    pub(crate) fn bound(&self) -> Option<&BoundStatement> {
+        match self {
+            Self::Copy { .. } => None,
+            Self::Bound(bound) | Self::WithLookup(bound) => Some(bound),
+            Self::Probe { query, .. } | Self::Parse { query, .. } => Some(query),
+        }
+    }
 }
 
 /// A statement with parameters in binary form.

@@ -24,6 +24,8 @@ pub(crate) mod classify;
 mod connect;
 mod connect_failure;
 mod encryption;
+mod kept_plans;
+mod link;
 mod replica;
 mod server_stream;
 mod session;
@@ -34,6 +36,8 @@ mod unnamed; // Builds queries as unnamed prepared statements.
 mod zone_login;
 mod zone_reader;
 pub(crate) use classify::CaughtError;
+pub(crate) use kept_plans::KEPT_STATEMENTS_MAX;
+pub(crate) use link::Link;
 pub use session::{Session, SessionId};
 
 // The transaction of a writer.
@@ -68,6 +72,7 @@ pub(crate) mod storage;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use oncesink_engine::internal::custom_sink::TransactionProbe;
 use oncesink_engine::store::{
@@ -114,6 +119,7 @@ pub struct Postgres {
     pool: Arc<PoolMember<PostgresDriver>>,
     /// Whether a table may run a user's queries, as in a trigger.
     has_user_queries: Arc<AtomicBool>,
+    link: Arc<Link>,
     left_savepoints: LeftSavepoints,
     /// See [`Self::sessions_ended`].
     sessions_ended: AtomicU64,
@@ -163,6 +169,7 @@ impl Postgres {
             is_replica: false,
             pool: Arc::new(PoolMember::new(servers.iter().map(sharing::address))),
             has_user_queries: Arc::default(),
+            link: Arc::default(),
             left_savepoints: LeftSavepoints::default(),
             sessions_ended: AtomicU64::new(0),
             summaries: offsets::Summaries::default(),
@@ -200,6 +207,14 @@ impl Postgres {
         if let Some(settings) = self.pooled_settings.get_mut() {
             settings.is_read_only = true;
         }
+        self
+    }
+
+    /// Sends rows as if each round trip took this long, so that a test does not depend on the measurement.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn assuming_round_trip(mut self, round_trip: Duration) -> Self {
+        self.link = Arc::new(Link::assuming(round_trip));
         self
     }
 

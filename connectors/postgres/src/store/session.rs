@@ -16,6 +16,8 @@ use oncesink_sql::internal::pool::Lease;
 use sqlx::Connection;
 use uuid::Uuid;
 
+use super::kept_plans::PlannedSizes;
+use super::link::Link;
 use super::sharing::PostgresDriver;
 use super::zone_reader::ZoneReader;
 
@@ -108,6 +110,8 @@ pub struct Session {
     pub(super) is_replica: bool,
     /// Whether a table of the store may run a user's queries, as in a trigger.
     pub(super) has_user_queries: Arc<AtomicBool>,
+    pub(super) link: Arc<Link>,
+    pub(super) planned_sizes: PlannedSizes,
     /// Reads the default time zone of other clients. It is absent if the user has named the session's zone.
     pub(super) zone_reader: Option<Arc<ZoneReader>>,
     /// The index of the session's server among the hosts of the URL.

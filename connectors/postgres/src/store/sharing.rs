@@ -14,6 +14,7 @@ use sqlx::postgres::{PgConnectOptions, PgRow};
 use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection, Row};
 
 use super::Postgres;
+use super::kept_plans::PlannedSizes;
 use super::session::{Session, SessionId};
 use super::session_settings::set_application_name;
 
@@ -94,6 +95,8 @@ impl Postgres {
             role: Arc::clone(&facts.role),
             is_replica: self.is_replica,
             has_user_queries: Arc::clone(&self.has_user_queries),
+            link: Arc::clone(&self.link),
+            planned_sizes: PlannedSizes::default(),
             zone_reader: self.zone_reader(login, &facts),
             server: facts.server,
             was_used: false,

@@ -10,7 +10,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use oncesink_engine::internal::custom_sink::TransactionProbe;
@@ -25,6 +25,7 @@ use uuid::Uuid;
 
 use super::control_transaction::begin_failed;
 use super::guard::Guard;
+use super::link::Link;
 use super::partition_lists::{PartitionArrays, by_partition};
 use super::session::{Session, SessionId};
 use super::session_settings::DISABLE_JIT;
@@ -97,6 +98,11 @@ impl Tx {
         self.session.is_replica
     }
 
+    /// Returns the store's measurement of the way to its server.
+    pub(crate) fn link(&self) -> Arc<Link> {
+        Arc::clone(&self.session.link)
+    }
+
     /// Returns the names of oncesink's own tables.
     pub(crate) fn names(&self) -> Arc<OwnTableNames> {
         Arc::clone(&self.session.names)
@@ -162,9 +168,11 @@ async fn begin_with_guard(mut session: Session, begin_sql: String, guard: Guard)
     let script = format!("{begin_sql}{identify_session}{free_names}; {}", guard.start());
 
     session.was_used = true;
+    let began = Instant::now();
     SqlxTransactionManager::begin(&mut session.connection, Some(AssertSqlSafe(script).into_sql_str()))
         .await
         .map_err(|error| session.explain_replica_refusal(begin_failed(error)))?;
+    session.link.note_answer(began.elapsed(), session.id.is_pooled());
 
     Ok(Tx {
         session,

@@ -58,6 +58,7 @@ pub(super) fn servers_in_mode(
         })?;
 
         let options = super::encryption::with_implied_mode(options.disable_statement_logging());
+        let options = options.statement_cache_capacity(super::KEPT_STATEMENTS_MAX);
         let options = if is_pooled {
             options.extra_float_digits(None)
         } else {

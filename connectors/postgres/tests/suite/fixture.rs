@@ -48,8 +48,18 @@ impl Fixture {
 
     /// Begins a transaction.
     pub(crate) async fn begin(&self) -> Tx {
-        let session = self.store.connect().await.unwrap();
+        self.begin_on(self.session().await).await
+    }
+
+    /// Begins a transaction on this session.
+    pub(crate) async fn begin_on(&self, session: Session) -> Tx {
         self.store.begin(session, oncesink::Statements::Foreign).await.unwrap()
+    }
+
+    /// Checks that the transaction is intact, commits, and returns the session.
+    pub(crate) async fn commit(&self, mut tx: Tx) -> Session {
+        self.store.guard(&mut tx).await.unwrap();
+        self.store.commit(tx).await.unwrap()
     }
 
     /// Opens a sink for the topics. `config` holds its options in JSON.
@@ -90,7 +100,7 @@ impl Fixture {
         sink: &Tables,
         batch: &Batch,
     ) -> (Result<Written, SinkError>, Option<Session>) {
-        let mut tx = self.store.begin(session, oncesink::Statements::Foreign).await.unwrap();
+        let mut tx = self.begin_on(session).await;
         let written = sink.write(&mut tx, batch).await;
         (written, self.store.rollback(tx).await)
     }
@@ -102,10 +112,9 @@ impl Fixture {
         sink: &Tables,
         batch: &Batch,
     ) -> Result<Session, SinkError> {
-        let mut tx = self.store.begin(session, oncesink::Statements::Foreign).await.unwrap();
+        let mut tx = self.begin_on(session).await;
         sink.write(&mut tx, batch).await?;
-        self.store.guard(&mut tx).await.unwrap();
-        Ok(self.store.commit(tx).await.unwrap())
+        Ok(self.commit(tx).await)
     }
 
     /// Opens a session without beginning a transaction.
@@ -134,12 +143,13 @@ impl Fixture {
 }
 
 /// On a busy machine, connecting, another writer or the encoding of a batch can outlast the default timeouts.
+/// It also makes round trips long, so the store is told their time, which decides when it uses a block.
 fn store(url: &str) -> Postgres {
     let mut config = PostgresConfig::new(url);
     config.timeouts.connect = std::time::Duration::from_secs(120);
     config.timeouts.lock = std::time::Duration::from_secs(120);
     config.timeouts.idle_in_transaction = std::time::Duration::from_secs(120);
-    Postgres::new(config, "sink-tests").unwrap()
+    Postgres::new(config, "sink-tests").unwrap().assuming_round_trip(std::time::Duration::from_micros(300))
 }
 
 /// Builds one partition's part of a batch, starting at offset 0. `None` is a tombstone.

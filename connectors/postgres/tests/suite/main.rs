@@ -7,6 +7,7 @@ mod blocks;
 mod conformance;
 mod fields;
 mod fixture;
+mod kept_plans;
 mod matches_postgres;
 mod modes;
 mod names;

@@ -262,6 +262,9 @@ pub(super) async fn write_event_of_group(
     let reason = event.reason();
     let moves = [OffsetMove { place: place.clone(), old: None, new: None }];
     let (statement, values) = insert(store.who(), group, event.kind().name(), &reason, &moves);
+
+    // A start can write an event for each of its tables.
+    oncesink_engine::internal::note_progress();
     transaction.execute(&statement, &values).await.map(drop)
 }
 

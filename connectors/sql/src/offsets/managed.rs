@@ -84,6 +84,10 @@ impl Tables for SqlManagedTables<'_> {
         table_owners::other_writers(self.0, topic, target).await
     }
 
+    async fn has_other_readers(&self, topics: &BTreeSet<String>) -> Result<bool, Failure> {
+        table_owners::has_other_readers(self.0, topics).await
+    }
+
     async fn other_offsets(&self, topics: &BTreeSet<Arc<str>>) -> Result<Vec<OtherGroupOffset>, Failure> {
         table_owners::other_offsets(self.0, topics).await
     }

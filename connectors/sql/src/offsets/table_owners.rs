@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use oncesink_engine::internal::members::has_pattern;
+use oncesink_engine::internal::note_progress;
 use oncesink_engine::internal::store::events::{Event, EventKind};
 use oncesink_engine::internal::store::{StoredIdentity, StoredSinkName};
 use oncesink_engine::internal::tables::{GroupTargetTable, OtherGroupOffset, TableOwners};
@@ -49,6 +50,20 @@ pub(super) async fn other_writers(
         other.sink.as_deref().and_then(StoredSinkName::parse).is_some_and(|sink| sink.has_table(target))
     };
     Ok(others.into_iter().filter(has_target).map(|other| other.group).collect())
+}
+
+/// See [`Tables::has_other_readers`](oncesink_engine::tables::Tables::has_other_readers).
+pub(super) async fn has_other_readers(
+    store: &dyn OwnTables,
+    topics: &BTreeSet<String>,
+) -> Result<bool, Failure> {
+    let query = "SELECT DISTINCT topic FROM @offsets@ WHERE consumer_group <> $1";
+    let mut transaction = store.begin_read().await?;
+    let rows = transaction.fetch(query, &[store.group().into()]).await?;
+    store.finish(transaction).await?;
+
+    let of_others = rows.iter().map(|row| row.text(0)).collect::<Result<BTreeSet<String>, _>>()?;
+    Ok(!of_others.is_disjoint(topics))
 }
 
 /// See [`Tables::other_offsets`](oncesink_engine::tables::Tables::other_offsets).
@@ -150,6 +165,7 @@ async fn read(
     let mut ids = BTreeMap::new();
     for name in names {
         ids.extend(transaction.table_id(name).await?.map(|id| (name, id)));
+        note_progress();
     }
     for (group, topic, table) in &written {
         owners

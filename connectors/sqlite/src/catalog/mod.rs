@@ -24,7 +24,7 @@ use oncesink_sql::value::{ColumnReadOptions, ConversionError};
 
 pub(crate) use delete_action::delete_action;
 pub(crate) use objects::read_objects;
-pub(crate) use read::{find_tables, fingerprint, free_table_name, read, schema_version};
+pub(crate) use read::{altered_tables, find_tables, free_table_name, read, schema_version};
 
 use crate::types::ColumnType;
 use crate::value;

@@ -112,9 +112,23 @@ pub(crate) async fn schema_version(tx: &mut Tx) -> Result<i64, sqlx::Error> {
 }
 
 /// Returns the definitions of a table with its indexes and triggers, or an empty string if it was dropped.
-pub(crate) async fn fingerprint(tx: &mut Tx, table: &str) -> Result<String, sqlx::Error> {
+async fn fingerprint(tx: &mut Tx, table: &str) -> Result<String, sqlx::Error> {
     let definitions: Vec<String> = sqlx::query_scalar(FINGERPRINT).bind(table).fetch_all(tx.sql()).await?;
     Ok(definitions.join("\n"))
+}
+
+/// Returns for each table whether it has been altered or dropped. A definition is compared only if the file's
+/// schema version has changed.
+pub(crate) async fn altered_tables(tx: &mut Tx, tables: &[&Table]) -> Result<Vec<bool>, sqlx::Error> {
+    let version = schema_version(tx).await?;
+
+    let mut are_altered = Vec::new();
+    for table in tables {
+        are_altered.push(
+            version != table.schema_version && fingerprint(tx, &table.name).await? != table.fingerprint,
+        );
+    }
+    Ok(are_altered)
 }
 
 fn elsewhere(schema: &str, name: &TableName, section: &str) -> Failure {

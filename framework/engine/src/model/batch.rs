@@ -478,6 +478,11 @@ impl Batch {
         }
     }
 
+    /// Discards the encoded form, because another instance of the sink is going to write the batch.
+    pub(crate) fn forget_encoding(&mut self) {
+        (self.encoded, self.last_encoding) = (Encoded::default(), None);
+    }
+
     /// Returns a batch in which all but these records are left out. It is meant for encoding, and must not be
     /// written.
     pub(crate) fn with_only(&self, records: &[BadRecord]) -> Self {

@@ -84,6 +84,8 @@ pub(crate) struct Marks {
     pub(crate) decision: Option<Decision>,
     pub(crate) suspicion: Option<Suspicion>,
     pub(crate) refusal: Option<CommitRefusal>,
+    /// See [`Failure::of_tables`].
+    pub(crate) tables: Vec<String>,
     /// Whether only a change of the code that sent the statement can fix the error, as with a forgotten
     /// `bind`.
     is_invalid_statement: bool,
@@ -182,6 +184,14 @@ impl Failure {
     #[doc(hidden)]
     pub fn decision(&self) -> Option<Decision> {
         self.marks.decision
+    }
+
+    /// Names the tables whose outdated definitions could have caused the failure, as messages name them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_tables(mut self, tables: impl IntoIterator<Item = String>) -> Self {
+        self.marks.tables.extend(tables);
+        self
     }
 
     /// Returns the bad record for this rejection of data, once it is known which record has caused it.

@@ -21,6 +21,8 @@ mod built_in;
 mod connector;
 mod judgement;
 
+use std::collections::BTreeSet;
+
 use async_trait::async_trait;
 use serde::de::DeserializeOwned;
 
@@ -129,6 +131,20 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         topics: &[String],
         tx: &mut S::Tx,
     ) -> Result<Self, SinkError> {
+        Self::open(config, topics, tx).await
+    }
+
+    /// Creates a replacement for this sink after a failure. It is open for `topics`, and may stay open for other
+    /// topics. It reads the `doubted` tables again, and may keep the definition of any other that is unaltered.
+    #[doc(hidden)]
+    async fn reopen(
+        &self,
+        config: Self::Config,
+        topics: &[String],
+        doubted: &BTreeSet<String>,
+        tx: &mut S::Tx,
+    ) -> Result<Self, SinkError> {
+        let _ = doubted;
         Self::open(config, topics, tx).await
     }
 

@@ -120,6 +120,13 @@ pub trait Tables: Send + Sync {
         Ok(BTreeSet::new())
     }
 
+    /// Returns whether another consumer group has offsets for one of these topics, or may have some.
+    #[doc(hidden)]
+    async fn has_other_readers(&self, topics: &BTreeSet<String>) -> Result<bool, Failure> {
+        let _ = topics;
+        Ok(true)
+    }
+
     /// Returns the offsets above 0 that other consumer groups have in those of the `topics` in which this group
     /// has none.
     #[doc(hidden)]

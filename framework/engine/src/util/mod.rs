@@ -10,6 +10,7 @@ pub(crate) mod ordered;
 pub(crate) mod partition_log;
 pub mod path;
 pub(crate) mod plural;
+pub(crate) mod progress;
 pub(crate) mod secret;
 pub(crate) mod spelling;
 pub(crate) mod text_file;

@@ -6,6 +6,7 @@
 
 mod cascades;
 pub(crate) mod changed_keys;
+mod concerned;
 pub(crate) mod doubt;
 mod envelopes;
 mod excluded;

@@ -72,6 +72,26 @@ impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
         self.mappings.has_table_pattern(topic)
     }
 
+    fn has_copying_pattern(&self, topic: &str) -> bool {
+        self.mappings.stand_ins(topic).any(|stand_in| stand_in.section.is_copy())
+    }
+
+    fn tables_of(&self, records: &[Record<'_>]) -> Option<BTreeSet<String>> {
+        let of_topic =
+            |records: &[Record<'_>]| Some(self.mappings.topic(records[0].topic()).ok()?.tables_of(records));
+        Some(
+            records
+                .chunk_by(|one, other| one.topic() == other.topic())
+                .filter_map(of_topic)
+                .flatten()
+                .collect(),
+        )
+    }
+
+    fn is_open_for(&self, topic: &str) -> bool {
+        self.mappings.by_topic.contains_key(topic)
+    }
+
     fn doubling_patterns(&self, topic: &str) -> Vec<String> {
         let will_double = |stand_in: &&Mapping| {
             stand_in.doubles() || stand_in.section.columns.values().any(|column| column.value.add)

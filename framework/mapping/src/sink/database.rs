@@ -89,6 +89,17 @@ pub trait Database: Send + Sync + 'static {
         keys: &TableMappingSection,
     ) -> Result<Self::Table, SinkError>;
 
+    /// Returns for each of these tables whether [`Self::write`] would find it altered. Returns `None` if all
+    /// tables must be read again, as on another server.
+    #[doc(hidden)]
+    async fn altered_tables(
+        tx: &mut Self::Tx,
+        tables: &[&Self::Table],
+    ) -> Result<Option<Vec<bool>>, SinkError> {
+        let _ = (tx, tables);
+        Ok(None)
+    }
+
     /// Returns the full name that a new table would have in the catalog. Returns `None` if the name is taken
     /// or cannot be used for a table.
     async fn vacancy(tx: &mut Self::Tx, name: &TableName) -> Result<Option<TableName>, SinkError>;

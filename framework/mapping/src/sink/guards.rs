@@ -39,6 +39,12 @@ pub(super) async fn read_offset_rows<D: Database>(tx: &mut D::Tx) -> Result<Vec<
     Ok(rows)
 }
 
+/// Returns whether the table of a mapping has rows. A guard may ask this for thousands of tables.
+pub(super) async fn has_rows<D: Database>(tx: &mut D::Tx, mapping: &Mapping) -> Result<bool, SinkError> {
+    oncesink_engine::internal::note_progress();
+    D::holds_rows(tx, mapping.table.downcast()).await
+}
+
 /// Returns whether the partition of an offset row is written to this table.
 pub(super) fn writes_to_table((_, _, _, sink): &StoredOffsetRow, target: &str) -> bool {
     sink.as_deref().and_then(StoredSinkName::parse).is_some_and(|sink| sink.has_table(target))
@@ -95,10 +101,9 @@ impl<D: Database, C> TableSink<D, C> {
             Self::was_written_from(tx, topic, mapping).await
         } else if mapping.may_double() {
             // This mode expects rows from other sources, so only rows from this topic matter.
-            Ok(Self::was_written_from(tx, topic, mapping).await?
-                && D::holds_rows(tx, mapping.table.downcast()).await?)
+            Ok(Self::was_written_from(tx, topic, mapping).await? && has_rows::<D>(tx, mapping).await?)
         } else {
-            D::holds_rows(tx, mapping.table.downcast()).await
+            has_rows::<D>(tx, mapping).await
         }
     }
 
@@ -119,7 +124,7 @@ impl<D: Database, C> TableSink<D, C> {
             }
 
             let must_be_empty = mapping.doubles() || mapping.may_double() || may_fire_triggers(mapping);
-            if must_be_empty && mapping.is_open() && D::holds_rows(tx, mapping.table.downcast()).await? {
+            if must_be_empty && mapping.is_open() && has_rows::<D>(tx, mapping).await? {
                 return Ok(false);
             }
         }
@@ -134,7 +139,7 @@ impl<D: Database, C> TableSink<D, C> {
                 return Ok(false);
             }
 
-            if mapping.is_open() && D::holds_rows(tx, mapping.table.downcast()).await? {
+            if mapping.is_open() && has_rows::<D>(tx, mapping).await? {
                 return Ok(false);
             }
         }
@@ -149,9 +154,7 @@ impl<D: Database, C> TableSink<D, C> {
     ) -> Result<Vec<String>, SinkError> {
         let mut names = BTreeSet::new();
         for mapping in self.mappings.all_of(topic).unwrap_or_default() {
-            if mapping.repeated_triggers().next().is_some()
-                && D::holds_rows(tx, mapping.table.downcast()).await?
-            {
+            if mapping.repeated_triggers().next().is_some() && has_rows::<D>(tx, mapping).await? {
                 names.extend(mapping.repeated_triggers().map(|trigger| trigger.name.clone()));
             }
         }
@@ -197,6 +200,7 @@ impl<D: Database, C> TableSink<D, C> {
                         Class::StaleCatalog,
                         format!("table {} exists now", name.display()),
                     )
+                    .of_tables([mapping.table.display()])
                     .into());
                 }
             }
@@ -206,7 +210,8 @@ impl<D: Database, C> TableSink<D, C> {
             let missing = self.mappings.unusable_mappings(topic).filter(is_missing);
             let names = Vec::from_iter(missing.filter_map(|mapping| mapping.section.named_table().cloned()));
             if !names.is_empty() && D::find_tables(tx, &names).await?.iter().any(|found| found.exists) {
-                return Err(Failure::new(Class::StaleCatalog, "a missing table exists now").into());
+                let failure = Failure::new(Class::StaleCatalog, "a missing table exists now");
+                return Err(failure.of_tables(names.iter().map(|name| name.display())).into());
             }
         }
         Ok(())

@@ -13,6 +13,7 @@ use oncesink_engine::internal::store::events::TableKeys;
 use oncesink_engine::internal::tables::RecordedKeys;
 use oncesink_engine::{BadRecord, Class, Failure, SinkError};
 
+use super::guards::has_rows;
 use super::{Database, TableSink};
 use crate::config::quoting::toml_string;
 use crate::map::mapping::{Mapping, column_of};
@@ -47,10 +48,7 @@ impl<D: Database, C> TableSink<D, C> {
     ) -> Result<BTreeSet<String>, SinkError> {
         let mut filled = BTreeSet::new();
         for mapping in self.mappings.all_of(topic).unwrap_or_default() {
-            if !mapping.key.is_empty()
-                && mapping.is_open()
-                && D::holds_rows(tx, mapping.table.downcast()).await?
-            {
+            if !mapping.key.is_empty() && mapping.is_open() && has_rows::<D>(tx, mapping).await? {
                 filled.insert(mapping.table.display());
             }
         }

@@ -23,6 +23,7 @@ mod missing_rows;
 mod open;
 mod outcome;
 pub(crate) mod read_tables;
+mod reopen;
 mod runs;
 mod search;
 mod shared_upserts;
@@ -139,17 +140,19 @@ impl<D: Database, C> TableSink<D, C> {
     /// `StaleCatalog` instead of reporting them.
     fn plan(&self, batch: &Batch) -> Result<D::Plan, SinkError> {
         let plan = D::plan(&self.mappings, batch);
-        let has_bad_records = matches!(plan, Err(SinkError::Bad(_)));
-        if !has_bad_records {
-            return plan;
-        }
+        let Err(SinkError::Bad(bad)) = &plan else { return plan };
 
         // `foresee` finds the tables and columns that the records need. It returns `None` if there are none,
         // so `alterations` is never empty.
         let records: Vec<Record<'_>> = batch.records().collect();
-        let Some(Foreseen { alterations, .. }) = self.mappings.foresee(&records)? else { return plan };
-        let message = format!("the records need {}", alterations[0].line());
-        Err(Failure::new(Class::StaleCatalog, message).into())
+        let foreseen = self.mappings.foresee(&records);
+        let foreseen =
+            foreseen.map_err(|failure| failure.of_tables(bad.iter().filter_map(|bad| bad.table.clone())));
+        let Some(Foreseen { alterations, .. }) = foreseen? else { return plan };
+
+        let failure =
+            Failure::new(Class::StaleCatalog, format!("the records need {}", alterations[0].line()));
+        Err(failure.of_tables(alterations.into_iter().map(|alteration| alteration.table)).into())
     }
 
     /// Writes the result of [`TableSink::encode`], or encodes the batch first if there is none.
@@ -227,7 +230,17 @@ impl<S: Store<Tx = D::Tx>, D: Database, C: TableSinkConfig> Sink<S> for TableSin
     }
 
     async fn open_more(&self, config: C, topics: &[String], tx: &mut S::Tx) -> Result<Self, SinkError> {
-        Self::open_with_cache(Some(self), &config, topics, tx).await
+        Self::open_after(Some(self), BTreeSet::new(), &config, topics, tx).await
+    }
+
+    async fn reopen(
+        &self,
+        config: C,
+        topics: &[String],
+        doubted: &BTreeSet<String>,
+        tx: &mut S::Tx,
+    ) -> Result<Self, SinkError> {
+        self.reopen(&config, topics, doubted, tx).await
     }
 
     async fn open_named(&self, request: &TableRequest, tx: &mut S::Tx) -> Result<Self, SinkError> {

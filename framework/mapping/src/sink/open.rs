@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use oncesink_engine::internal::note_progress;
 use oncesink_engine::{Failure, SinkError, Statements};
 
 use super::members::concerns_one_table;
@@ -24,66 +25,98 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
     /// A problem that an operator must fix is `Fatal`, and its message names the table or option and the fix.
     /// Database errors are classified as usual.
     pub async fn open(config: &C, topics: &[String], tx: &mut D::Tx) -> Result<Self, SinkError> {
-        Self::open_with_cache(None, config, topics, tx).await
+        Self::open_after(None, BTreeSet::new(), config, topics, tx).await
     }
 
-    pub(super) async fn open_with_cache(
-        before: Option<&Self>,
+    /// Opens a sink that keeps what an earlier one has read for the same topics, except for the `outdated`
+    /// tables.
+    pub(super) async fn open_after(
+        earlier: Option<&Self>,
+        mut outdated: BTreeSet<String>,
         config: &C,
         topics: &[String],
         tx: &mut D::Tx,
     ) -> Result<Self, SinkError> {
         let mut sink = Self::of(TopicMappings::default());
-
-        // Start with the topics whose tables must be read anyway, so that the sink never holds both an old
-        // and a new definition of one table.
-        let before = |topic: &str| before.filter(|sink| sink.has_tables_of(topic)).map(|sink| &sink.tables);
-        let mut found =
-            Vec::from_iter(topics.iter().enumerate().map(|(nth, topic)| (nth, topic, Vec::new())));
-        found.sort_by_key(|(_, topic, _)| before(topic).is_some());
-
-        for (_, topic, sections) in &mut found {
-            for (name, mut section) in config.sections(topic) {
-                let wrong = |error: String| Failure::configuration(format!("{name}: {error}"));
-                if section.write_mode == WriteMode::Skip {
-                    sections.push(TableRoute::Skip(section.when));
-                    continue;
-                }
-                if let Some(text) = section.table_pattern().map(|pattern| pattern.text()) {
-                    sections.push(Self::open_stand_in(tx, section, text).await?.map_err(wrong)?);
-                    continue;
-                }
-
-                if section.creates
-                    && let Some(vacant) = D::vacancy(tx, &section.table(topic).map_err(wrong)?).await?
-                    && (!section.can_remove_rows()
-                        || D::hidden_tables(tx, std::slice::from_ref(&vacant)).await?.is_empty())
-                {
-                    section.requires_primary_key = D::requires_primary_key(tx).await?;
-                    sections.push(D::TABLE_FACTORY.map_absent_table(section, vacant).map_err(wrong)?);
-                } else {
-                    sections.push(sink.open_mapping(tx, &name, topic, section, before(topic)).await?.into());
-                }
-            }
+        if let Some(earlier) = earlier {
+            (sink.statements, sink.calls_procedure) = (earlier.statements, earlier.calls_procedure);
         }
 
-        // Restore the order of the topics, so that all writers write their tables in the same order.
-        found.sort_by_key(|(nth, ..)| *nth);
+        // Start with the new topics, whose tables must be read anyway, so that the sink never holds both an old
+        // and a new definition of one table.
+        let earlier_routes = |topic: &str| earlier?.mappings.by_topic.get(topic);
+        let mut found = Vec::from_iter(topics.iter().map(|topic| (topic, Vec::new())));
+        for (topic, sections) in found.iter_mut().filter(|(topic, _)| earlier_routes(topic).is_none()) {
+            *sections = sink.open_topic(tx, config, topic, None).await?;
+        }
+        outdated.extend(sink.tables.fresh_names());
+
+        let kept_tables = earlier.map_or_else(TableCache::new, |earlier| earlier.tables.without(&outdated));
+        let mut kept_members = Vec::new();
+        for (topic, sections) in &mut found {
+            let Some(routes) = earlier_routes(topic) else { continue };
+            *sections = match routes.is_current(&outdated) {
+                true => routes.among(&routes.configured).map(|(_, route)| route.clone()).collect(),
+                false => sink.open_topic(tx, config, topic, Some(&kept_tables)).await?,
+            };
+
+            let members = routes.patterns.iter().flat_map(|pattern| &routes.sections[pattern.tables()]);
+            let is_current =
+                |mapping: &Mapping| mapping.is_open() && !outdated.contains(&mapping.table.display());
+            let members = members.filter(|route| route.mapping().is_some_and(is_current));
+            kept_members.extend(members.map(|route| ((*topic).clone(), route.clone())));
+        }
+        sink.tables.inherit(kept_tables);
+
+        // The topics keep their order, so that all writers write their tables in the same order.
         let mut mappings = SinkMappings::default();
         mappings.leaves_missing_rows_to_database = true;
-
-        for (_, topic, sections) in found {
-            for mapping in sections.iter().filter_map(TableRoute::mapping) {
-                mapping.require_policies()?;
-                Self::read_delete_action(tx, mapping).await?;
-            }
-            mappings.add_sections(topic, sections);
+        found.into_iter().for_each(|(topic, sections)| mappings.add_sections(topic, sections));
+        if !kept_members.is_empty() {
+            mappings = mappings.with_named_tables(kept_members);
         }
         Ok(Self { mappings: TopicMappings::new(mappings), ..sink })
     }
 
-    fn has_tables_of(&self, topic: &str) -> bool {
-        self.mappings.all_of(topic).is_some_and(|all| all.iter().all(|mapping| mapping.is_open()))
+    /// Compiles the mappings that the configuration has for a topic. Their tables are read, unless they are in
+    /// `before`.
+    async fn open_topic(
+        &mut self,
+        tx: &mut D::Tx,
+        config: &C,
+        topic: &str,
+        before: Option<&TableCache<D>>,
+    ) -> Result<Vec<TableRoute>, SinkError> {
+        let mut sections = Vec::new();
+        for (name, mut section) in config.sections(topic) {
+            let wrong = |error: String| Failure::configuration(format!("{name}: {error}"));
+            if section.write_mode == WriteMode::Skip {
+                sections.push(TableRoute::Skip(section.when));
+                continue;
+            }
+            if let Some(text) = section.table_pattern().map(|pattern| pattern.text()) {
+                sections.push(Self::open_stand_in(tx, section, text).await?.map_err(wrong)?);
+                continue;
+            }
+
+            if section.creates
+                && let Some(vacant) = D::vacancy(tx, &section.table(topic).map_err(wrong)?).await?
+                && (!section.can_remove_rows()
+                    || D::hidden_tables(tx, std::slice::from_ref(&vacant)).await?.is_empty())
+            {
+                section.requires_primary_key = D::requires_primary_key(tx).await?;
+                sections.push(D::TABLE_FACTORY.map_absent_table(section, vacant).map_err(wrong)?);
+            } else {
+                sections.push(self.open_mapping(tx, &name, topic, section, before).await?.into());
+            }
+        }
+
+        for mapping in sections.iter().filter_map(TableRoute::mapping) {
+            mapping.require_policies()?;
+            Self::read_delete_action(tx, mapping).await?;
+            note_progress();
+        }
+        Ok(sections)
     }
 }
 
@@ -134,6 +167,7 @@ impl<D: Database, C> TableSink<D, C> {
             expressions.push((expression, Box::new(parameters) as Box<dyn Table>));
         }
 
+        note_progress();
         let mapping = D::TABLE_FACTORY.with_expressions(section, table, expressions.into());
         Ok(mapping.map_err(|why| why.context(name).into_configuration_error())?)
     }

@@ -1,11 +1,10 @@
-//! Caches the table definitions that a sink has read from the catalog, so that opening it for more topics
-//! reads only the tables of the new ones.
+//! Caches the table definitions that a sink has read from the catalog, so that opening it again reads only the
+//! tables that are new or outdated.
 //!
 //! Invariant: a topic's table is read when its first records arrive. It is then also read again for every
-//! other section that writes to it, because reading a table is what validates a section. A definition must
-//! not be reused on another session.
+//! other section that writes to it, because reading a table is what validates a section.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use oncesink_engine::SinkError;
@@ -28,8 +27,7 @@ impl<D: Database> TableCache<D> {
         Self { by_names: HashMap::new(), fresh: Vec::new() }
     }
 
-    /// Returns the table of a section. It reuses the definition in `before`, unless the same table has just
-    /// been read again for another topic.
+    /// Returns the table of a section. It reuses the definition in `before`, if that has one.
     pub(crate) async fn get(
         &mut self,
         tx: &mut D::Tx,
@@ -41,8 +39,8 @@ impl<D: Database> TableCache<D> {
             return Ok(Arc::clone(table));
         }
         let table = match before.and_then(|before| before.by_names.get(&names)) {
-            Some(kept) if self.same(kept).is_none() => Arc::clone(kept),
-            _ => {
+            Some(kept) => Arc::clone(kept),
+            None => {
                 let read = D::read(tx, &names.1, &names.0, section).await?;
                 self.same(&read).unwrap_or_else(|| {
                     let read = Arc::new(read);
@@ -53,6 +51,25 @@ impl<D: Database> TableCache<D> {
         };
         self.by_names.insert(names, Arc::clone(&table));
         Ok(table)
+    }
+
+    /// Returns the definitions of all tables but these. The names have the form that messages use.
+    pub(crate) fn without(&self, tables: &BTreeSet<String>) -> Self {
+        let mut by_names = self.by_names.clone();
+        by_names.retain(|_, table| !tables.contains(&table.display()));
+        Self { by_names, fresh: Vec::new() }
+    }
+
+    /// Adds the definitions of an earlier cache, unless this one has its own.
+    pub(crate) fn inherit(&mut self, earlier: Self) {
+        for (names, table) in earlier.by_names {
+            self.by_names.entry(names).or_insert(table);
+        }
+    }
+
+    /// Returns the names of the tables that were read from the catalog this time.
+    pub(crate) fn fresh_names(&self) -> impl Iterator<Item = String> {
+        self.fresh.iter().map(|table| table.display())
     }
 
     /// Returns whether a definition was read from the catalog this time.

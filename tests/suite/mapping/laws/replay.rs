@@ -5,7 +5,7 @@ use oncesink_test_support::database::Session;
 
 use super::history::{self, Change, Lives, Order};
 use crate::harness::TestDatabase;
-use crate::harness::writer::{Settings, Writer};
+use crate::harness::writer::{Distance, Settings, Writer, migrate};
 use crate::mapping::formats::datum::Datum;
 use crate::mapping::formats::encode::Format;
 
@@ -95,7 +95,21 @@ pub(super) async fn assert_rows<D: TestDatabase>(
     common_options: &str,
     formats: &[Format],
 ) {
-    let database = D::make("laws").await;
+    let first = D::make("laws").await;
+    assert_rows_in(&first, Distance::Near, subjects, common_options, formats).await;
+
+    for &distance in &Distance::all_for(first.url())[1..] {
+        assert_rows_in(&D::make("laws").await, distance, subjects, common_options, formats).await;
+    }
+}
+
+async fn assert_rows_in(
+    database: &impl TestDatabase,
+    distance: Distance,
+    subjects: &[Subject],
+    common_options: &str,
+    formats: &[Format],
+) {
     let mut mappings = String::new();
     for Subject { table, columns, options, .. } in subjects {
         database.execute(&format!("CREATE TABLE {table} ({columns})")).await;
@@ -105,7 +119,8 @@ pub(super) async fn assert_rows<D: TestDatabase>(
     let topics = subjects.iter().map(|subject| subject.table.to_owned()).collect();
     let settings =
         Settings { url: database.url(), is_pooled: false, mappings: &mappings, topics, partitions: 1 };
-    let mut writer = Writer::start(&settings).await.unwrap();
+    migrate(database.url()).await;
+    let mut writer = Writer::connect_at(&settings, distance).await.unwrap();
     let mut session = Session::open(database.url()).await.unwrap();
 
     // Each history continues the previous one, as if the producer had changed its format.

@@ -16,7 +16,7 @@ use super::order::Order;
 use super::reference::{Force, Reference, Row};
 use super::render::list;
 use super::scenario::{ColumnDefault, Constraint, PARTITIONS, Record, Scenario, Table, Topic};
-use crate::harness::writer::{Settings, Writer, violates_policy};
+use crate::harness::writer::{Distance, Settings, Writer, violates_policy};
 
 /// What became of the records of one or more scenarios.
 #[derive(Debug, Default)]
@@ -42,11 +42,18 @@ pub(super) struct Comparison<'c> {
 }
 
 impl Comparison<'_> {
-    /// Runs a scenario, and returns the first difference as an error.
+    /// Runs a scenario at each distance, and returns the first difference as an error.
     pub(super) async fn run(&mut self, scenario: &Scenario) -> Result<(), String> {
+        for &distance in Distance::all_for(self.url) {
+            self.run_at(scenario, distance).await.map_err(|error| format!("{distance:?}: {error}"))?;
+        }
+        Ok(())
+    }
+
+    async fn run_at(&mut self, scenario: &Scenario, distance: Distance) -> Result<(), String> {
         self.execute(&scenario.setup(self.database)).await;
         self.change_privileges(scenario, "GRANT", "TO").await;
-        let outcome = self.write(scenario).await;
+        let outcome = self.write(scenario, distance).await;
         // MySQL keeps the privileges on a table that is dropped.
         self.change_privileges(scenario, "REVOKE", "FROM").await;
         for table in scenario.topics.iter().flat_map(|topic| topic.tables.iter().rev()) {
@@ -70,7 +77,7 @@ impl Comparison<'_> {
         self.session.execute(sql).await.unwrap_or_else(|error| panic!("{error}: {sql}"));
     }
 
-    async fn write(&mut self, scenario: &Scenario) -> Result<(), String> {
+    async fn write(&mut self, scenario: &Scenario, distance: Distance) -> Result<(), String> {
         let settings = Settings {
             url: self.url,
             is_pooled: scenario.is_pooled,
@@ -78,7 +85,7 @@ impl Comparison<'_> {
             topics: scenario.topics.iter().map(|topic| topic.name.clone()).collect(),
             partitions: PARTITIONS,
         };
-        let mut writer = Writer::connect(&settings).await?;
+        let mut writer = Writer::connect_at(&settings, distance).await?;
         let mut references = Vec::from_iter(scenario.topics.iter().map(Reference::new));
         let mut orders = Vec::from_iter(scenario.topics.iter().map(Order::new));
         let mut logs: BTreeMap<TopicPartition, Vec<&Record>> = BTreeMap::new();

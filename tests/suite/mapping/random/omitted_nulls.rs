@@ -14,7 +14,7 @@ use oncesink_test_support::sqlite::File;
 use oncesink_test_support::{SeededRandom, Servers};
 
 use super::features::{Timing, trigger};
-use crate::harness::writer::{Message, Settings, Writer, migrate};
+use crate::harness::writer::{Distance, Message, Settings, Writer, migrate};
 use crate::harness::{Account, schema_in_new_database};
 
 const TABLES: [&str; 2] = ["batched", "single"];
@@ -442,7 +442,7 @@ async fn compare(seed: u64, database: Target, session: &mut Session, url: &str, 
         let mappings = scenario.mapping().replace(TABLE, table);
         let topics = ["boats".to_owned()].into();
         let settings = Settings { url, is_pooled, mappings: &mappings, topics, partitions: 1 };
-        writers.push(Writer::connect(&settings).await.expect(&context));
+        writers.push(Writer::connect_at(&settings, Distance::of_seed(seed)).await.expect(&context));
     }
 
     let sizes =

@@ -12,7 +12,7 @@ use oncesink_test_support::sqlite::File;
 use oncesink_test_support::{SeededRandom, Servers};
 
 use super::features::{Timing, trigger};
-use crate::harness::writer::{Message, Settings, Writer, migrate};
+use crate::harness::writer::{Distance, Message, Settings, Writer, migrate};
 use crate::harness::{Account, schema_in_new_database};
 
 const KEYS: u64 = 12;
@@ -141,7 +141,7 @@ async fn compare(
     let sees_triggers = database != Target::Mysql || setup.contains(", TRIGGER");
     let topics = ["cards".to_owned()].into();
     let settings = Settings { url, is_pooled: false, mappings: MAPPING, topics, partitions: 1 };
-    let mut writer = Writer::connect(&settings).await.expect(context);
+    let mut writer = Writer::connect_at(&settings, Distance::of_seed(seed)).await.expect(context);
 
     let mut offset = 0;
     while offset < RECORDS {

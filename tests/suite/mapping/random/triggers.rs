@@ -11,7 +11,7 @@ use oncesink_test_support::sqlite::File;
 use oncesink_test_support::{SeededRandom, Servers};
 
 use super::features::{Timing, trigger};
-use crate::harness::writer::{Message, Settings, Writer, migrate};
+use crate::harness::writer::{Distance, Message, Settings, Writer, migrate};
 
 const RECORDS: usize = 50;
 /// Stands for the name of the table in SQL.
@@ -299,7 +299,7 @@ async fn compare(dice: &mut SeededRandom, session: &mut Session, scenario: &Scen
     let context = format!("Seed {seed} has {mappings} and these tables:\n{}", scenario.setup);
     let topics = ["orders".to_owned()].into();
     let settings = Settings { url, is_pooled: dice.chance(20), mappings: &mappings, topics, partitions: 1 };
-    let mut writer = Writer::connect(&settings).await.expect(&context);
+    let mut writer = Writer::connect_at(&settings, Distance::of_seed(seed)).await.expect(&context);
 
     let mut offset = 0;
     while offset < RECORDS {

@@ -105,6 +105,25 @@ pub trait SinkFacts: Send + Sync {
         false
     }
 
+    /// Returns whether the tables of one of a topic's patterns are copies of source tables.
+    fn has_copying_pattern(&self, topic: &str) -> bool {
+        let _ = topic;
+        false
+    }
+
+    /// Returns the names of the tables on whose definitions it depends what becomes of these records. Returns
+    /// `None` if the sink keeps nothing when it is [opened again](crate::Sink::reopen).
+    fn tables_of(&self, records: &[Record<'_>]) -> Option<BTreeSet<String>> {
+        let _ = records;
+        None
+    }
+
+    /// Returns whether a sink that was [opened again](crate::Sink::reopen) for other topics has kept this one.
+    fn is_open_for(&self, topic: &str) -> bool {
+        let _ = topic;
+        false
+    }
+
     /// Returns those of a topic's patterns in whose tables a record has its effect twice if it is written
     /// twice.
     fn doubling_patterns(&self, topic: &str) -> Vec<String> {

@@ -13,9 +13,9 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(crate) use self::sink::SinkOpener;
 #[cfg(test)]
 pub(crate) use self::sink::erase;
+pub(crate) use self::sink::{EarlierSink, SinkOpener};
 pub use self::sink::{ErasedConfig, OpenSink};
 pub(crate) use self::store::ErasedSessionId;
 pub use self::store::{ErasedHandle, ErasedStore};
@@ -59,7 +59,7 @@ impl ErasedConnector {
     /// Returns the error of the configuration, the store or the sink.
     pub async fn open(&self, topics: &[String]) -> Result<(ErasedHandle, Box<dyn OpenSink>), SinkError> {
         let (config, mut tx) = (self.config.read()?, self.begin().await?);
-        match config.open(None, topics, &mut tx).await {
+        match config.open(EarlierSink::None, topics, &mut tx).await {
             Ok(sink) => Ok((tx, sink)),
             Err(error) => {
                 self.store.rollback(tx).await;

@@ -45,15 +45,25 @@ impl ErasedConfig {
     }
 }
 
+/// The instance whose place a newly opened sink takes, if the new one may keep something of it.
+#[derive(Clone, Copy)]
+pub(crate) enum EarlierSink<'s> {
+    None,
+    /// See [`Sink::open_more`].
+    Extended(&'s dyn OpenSink),
+    /// See [`Sink::reopen`].
+    Doubted(&'s dyn OpenSink, &'s BTreeSet<String>),
+}
+
 /// A configuration that has been read. It knows the type of its sink, and so it can open one.
 #[async_trait]
 pub(crate) trait SinkOpener: Send {
     fn connector(&self) -> ConnectorFacts;
 
-    /// Calls [`Sink::open_more`] on `before` if it is given, and [`Sink::open`] otherwise.
+    /// Opens the sink for some topics.
     async fn open(
         self: Box<Self>,
-        before: Option<&dyn OpenSink>,
+        earlier: EarlierSink<'_>,
         topics: &[String],
         tx: &mut ErasedHandle,
     ) -> Result<Box<dyn OpenSink>, SinkError>;
@@ -72,13 +82,17 @@ impl<S: Store, K: Sink<S>> SinkOpener for TypedConfig<S, K> {
 
     async fn open(
         self: Box<Self>,
-        before: Option<&dyn OpenSink>,
+        earlier: EarlierSink<'_>,
         topics: &[String],
         tx: &mut ErasedHandle,
     ) -> Result<Box<dyn OpenSink>, SinkError> {
-        let opened = match before.map(TypedSink::<S, K>::inside) {
-            Some(before) => before.open_more(self.config, topics, tx.get_mut()).await?,
-            None => K::open(self.config, topics, tx.get_mut()).await?,
+        let (inside, tx) = (TypedSink::<S, K>::inside, tx.get_mut());
+        let opened = match earlier {
+            EarlierSink::None => K::open(self.config, topics, tx).await?,
+            EarlierSink::Extended(sink) => inside(sink).open_more(self.config, topics, tx).await?,
+            EarlierSink::Doubted(sink, tables) => {
+                inside(sink).reopen(self.config, topics, tables, tx).await?
+            }
         };
         Ok(TypedSink::boxed(opened, self.calls))
     }

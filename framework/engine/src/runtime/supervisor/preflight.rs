@@ -23,6 +23,7 @@ mod expired_history;
 mod filled_targets;
 mod hazards;
 mod matches;
+mod members;
 mod moved_topics;
 mod new_targets;
 mod other_groups;
@@ -44,6 +45,8 @@ use self::copied_topics::CopyCheck;
 use self::filled_targets::refuse_filled_targets;
 use self::hazards::HazardGuard;
 use self::matches::{MatchedTopic, PatternMatches};
+pub(super) use self::members::OpenMembers;
+use self::members::with_members;
 use self::moved_topics::MoveCheck;
 pub(crate) use self::new_targets::check_new_targets;
 use self::shared_group::SharedGroup;
@@ -56,15 +59,16 @@ use crate::model::decision::Explanation;
 use crate::model::diagnostic::Severity;
 use crate::model::error::{Class, Failure};
 use crate::model::inbox::{self, SeenIds};
-use crate::model::members::TableRequest;
 use crate::model::record::TopicPartition;
 use crate::model::recorded_keys::check_keys;
 use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
 use crate::model::store::built_in;
 use crate::model::store::{Identity, Store};
-use crate::model::tables::{self, table_diagnostics};
-use crate::runtime::erased::{ErasedConfig, ErasedConnector, ErasedHandle, ErasedStore, OpenSink};
+use crate::model::tables::table_diagnostics;
+use crate::runtime::erased::{
+    EarlierSink, ErasedConfig, ErasedConnector, ErasedHandle, ErasedStore, OpenSink,
+};
 use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::completeness::CompletenessTracker;
 use crate::runtime::supervisor::handover::{HandoverFindings, HandoverGuard, MirrorComparison};
@@ -74,7 +78,7 @@ use crate::runtime::supervisor::start_decision::{StartGuard, TopicStarts};
 use crate::runtime::supervisor::startup_retry::StartupRetry;
 use crate::runtime::supervisor::subscription::Subscription;
 use crate::runtime::supervisor::table_owners::SwapGuard;
-use crate::runtime::writer::{ConfigSource, open_erased, open_named_erased};
+use crate::runtime::writer::{ConfigSource, open_erased};
 
 /// The name of a topic, and the name of its target as messages display it.
 pub(crate) type TopicAndTarget = (Arc<str>, String);
@@ -315,7 +319,9 @@ async fn find_topics(
     let StartupChecks { settings, store, selection, .. } = *checks;
     let cluster = checks.examine_cluster().await?;
 
-    let patterns = PatternMatches { settings, store, config: target_config, topics: selection };
+    // A dry run is expected to report the problems of all tables.
+    let members = if checks.is_real_start() { OpenMembers::IfGuardsNeedThem } else { OpenMembers::Always };
+    let patterns = PatternMatches { settings, store, config: target_config, topics: selection, members };
     let writable_topics = checks.open_writable(&patterns, &cluster.candidates).await?;
     let offsets_table = checks.check_internal_tables(event_id_store).await?;
 
@@ -432,19 +438,19 @@ pub(super) async fn open_targets(
     store: &Arc<ErasedStore>,
     target_config: &ErasedConfig,
     names: &BTreeSet<String>,
+    members: OpenMembers,
 ) -> Result<OpenedTargets, Failure> {
     if names.is_empty() {
         return Ok(OpenedTargets { sink: None, topic_targets: Vec::new() });
     }
 
     let session = store.connect().await?;
-    let opened = open_erased(store, session, None, target_config.read()?, names).await;
+    let opened = open_erased(store, session, EarlierSink::None, target_config.read()?, names).await;
     let (session, sink) =
         opened.map_err(|failure| retry_unless_config_error(failure).of_sink(&settings.name))?;
     drop(session);
 
-    let has_patterns = names.iter().any(|topic| sink.facts().has_table_pattern(topic));
-    let sink = if has_patterns { open_members(store, &*sink).await? } else { sink };
+    let sink = with_members(settings, store, sink, names, members).await?;
 
     for (copy, topic) in settings.copies.iter().flat_map(|copy| names.iter().map(move |topic| (copy, topic)))
     {
@@ -461,16 +467,6 @@ pub(super) async fn open_targets(
 
     let topic_targets = names.iter().map(|topic| (topic.as_str().into(), sink.target(topic))).collect();
     Ok(OpenedTargets { sink: Some(sink), topic_targets })
-}
-
-/// Opens the members of a sink's table patterns.
-async fn open_members(store: &ErasedStore, sink: &dyn OpenSink) -> Result<Box<dyn OpenSink>, Failure> {
-    // The check of oncesink's own tables names the fix for a missing table or privilege.
-    store.verify().await.map_err(retry_own_table_error)?;
-    let request = TableRequest::of_members(tables::of(store)?.membership().await?);
-
-    let opened = open_named_erased(store, store.connect().await?, sink, &request).await;
-    opened.map(|(_, sink)| sink).map_err(retry_unless_config_error)
 }
 
 /// Makes a fatal failure to open the sink retryable, unless the configuration is wrong. Any other cause, such

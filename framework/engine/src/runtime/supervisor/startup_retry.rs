@@ -8,8 +8,9 @@ use crate::runtime::supervisor::claimer::RETRY_DELAY;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::util::back_off::back_off;
+use crate::util::progress::timeout_for_each_step;
 
-/// The timeout of one attempt. It is much longer than the server's own timeouts.
+/// The timeout of one attempt, or of each table if it reads several. It is much longer than the server's own timeouts.
 const ATTEMPT_MAX: Duration = Duration::from_secs(60);
 
 /// The system that a startup check waits for.
@@ -71,7 +72,7 @@ impl StartupRetry<'_> {
         loop {
             // Without a timeout, a server that accepts a request and never answers would block the start with
             // no log line.
-            let failure = match tokio::time::timeout(ATTEMPT_MAX, attempt()).await {
+            let failure = match timeout_for_each_step(ATTEMPT_MAX, attempt()).await {
                 Ok(Ok(answer)) => {
                     self.report_answer(service, began, failures);
                     return Ok(answer);

@@ -14,19 +14,17 @@ use std::time::{Duration, Instant};
 use crate::model::batch::{Batch, EncodingResult};
 use crate::model::custom_sink::stray_commit;
 use crate::model::error::{BadRecord, Class, Failure, SinkError};
-use crate::model::hazards::refuse_own_hazards;
 use crate::model::inbox::DedupePlan;
 use crate::model::members::AcceptedRows;
-use crate::model::recorded_keys::check_and_record_keys;
 use crate::model::schemas::are_unfetched;
 use crate::model::settings::OnBadRecord;
-use crate::model::store::{Step, Store};
+use crate::model::store::Step;
 use crate::runtime::erased::{ErasedConfig, ErasedHandle, ErasedStore, OpenSink};
 use crate::runtime::supervisor::SwapGuard;
 use crate::runtime::writer::gaps::GapGuard;
 use crate::runtime::writer::gate::CommitGate;
 use crate::runtime::writer::inbox::DedupeState;
-use crate::runtime::writer::opening::open_erased;
+use crate::runtime::writer::reopening::Reopening;
 use crate::runtime::writer::transaction::{
     PhaseDurations, TransactionEnd, TransactionOutcome, run_transaction,
 };
@@ -51,6 +49,8 @@ pub struct SinkConnection {
 pub struct OpenedSink {
     pub sink: Arc<dyn OpenSink>,
     pub topics: Arc<BTreeSet<String>>,
+    /// The tables that are known to have been read since the last failure, or `None` if all of them have.
+    pub reread: Option<Arc<BTreeSet<String>>>,
     pub number: u64,
 }
 
@@ -145,7 +145,7 @@ pub struct WriteAttempt {
     /// The check for gaps that may hide a delete, if the attempt belongs to a running sink.
     pub gaps: Option<Arc<GapGuard>>,
     /// Whether the sink must be opened again, even if the connection is reused.
-    pub must_reopen_sink: bool,
+    pub reopening: Reopening,
     /// The client-side timeout for each call. It is longer than the server's statement timeout.
     pub call_max: Duration,
     /// The number to give to a sink that this attempt opens.
@@ -163,28 +163,50 @@ pub struct EndedAttempt {
     /// The connection, if the next attempt can use it.
     pub connection: Option<SinkConnection>,
     pub outcome: TransactionOutcome,
+    /// How the next attempt must open the sink, if the outcome may come from outdated table definitions.
+    pub reopening: Reopening,
 }
 
 impl WriteAttempt {
     /// Tries to write the batch, on the previous attempt's `connection` if that is still usable.
-    pub async fn run(mut self, connection: Option<SinkConnection>) -> EndedAttempt {
-        let SinkConnection { session, sink } = match self.prepare_connection(connection).await {
-            Ok(connection) => connection,
-            Err(outcome) => return EndedAttempt { attempt: self, connection: None, outcome },
-        };
+    pub async fn run(mut self, mut connection: Option<SinkConnection>) -> EndedAttempt {
+        loop {
+            let (outcome, reopening);
+            (outcome, reopening, connection) = match self.prepare_connection(connection).await {
+                Ok(SinkConnection { session, sink }) => {
+                    let TransactionEnd { outcome, reusable_session } = self.write(&sink, session).await;
+                    let reopening = Reopening::after(&outcome, &sink, &self.batch);
+                    (outcome, reopening, reusable_session.map(|session| SinkConnection { session, sink }))
+                }
+                Err(outcome) => (outcome, Reopening::All, None),
+            };
+
+            // The writer believes a second failure, so that must not come from a definition that was kept.
+            if !(self.batch.has_failed_before() && reopening.has_new_doubt()) {
+                return EndedAttempt {
+                    attempt: self,
+                    connection,
+                    outcome,
+                    reopening: reopening.for_new_failure(),
+                };
+            }
+            self.reopening = reopening;
+            self.batch.forget_encoding();
+        }
+    }
+
+    /// Writes the batch with a sink whose tables are ready.
+    async fn write(&mut self, sink: &OpenedSink, session: ErasedHandle) -> TransactionEnd<ErasedHandle> {
         self.sink = Some(sink.clone());
-
-        let TransactionEnd { outcome, reusable_session } = match self.inbox.clone() {
-            None => self.encode_and_write(&sink, session, &DedupePlan::default()).await,
-            Some(inbox) => self.write_without_duplicates(&inbox, &sink, session).await,
+        let end = match self.inbox.clone() {
+            None => self.encode_and_write(sink, session, &DedupePlan::default()).await,
+            Some(inbox) => self.write_without_duplicates(&inbox, sink, session).await,
         };
 
-        if let (Some(guard), TransactionOutcome::Committed(..)) = (&self.gaps, &outcome) {
+        if let (Some(guard), TransactionOutcome::Committed(..)) = (&self.gaps, &end.outcome) {
             guard.note_committed(&self.steps);
         }
-
-        let connection = reusable_session.map(|session| SinkConnection { session, sink });
-        EndedAttempt { attempt: self, connection, outcome }
+        end
     }
 
     /// Returns a connection whose sink and tables are ready for the batch, unless the attempt is withdrawn.
@@ -291,121 +313,5 @@ impl WriteAttempt {
 
     pub(super) fn batch_topics(&self) -> BTreeSet<String> {
         self.batch.parts().iter().map(|part| part.topic_partition().topic.to_string()).collect()
-    }
-
-    /// Returns the given connection or a new one, with the sink opened for all topics of the batch.
-    pub(super) async fn ensure_connected(
-        &self,
-        connection: Option<SinkConnection>,
-    ) -> Result<SinkConnection, Failure> {
-        let mut topics = self.batch_topics();
-        if let Some(SinkConnection { session, sink }) = connection
-            && let Some(session) = self.session_for_open_sink(session).await?
-        {
-            let must_reopen =
-                self.must_reopen_sink || self.swaps.as_ref().is_some_and(|swaps| swaps.suspects(&topics));
-            if !must_reopen && topics.is_subset(&sink.topics) {
-                return Ok(SinkConnection { session, sink });
-            }
-
-            // Keep the earlier topics, or batches of alternating topics would open the sink every time.
-            topics.extend(sink.topics.iter().cloned());
-            let previous_sink = if must_reopen { None } else { Some(&sink) };
-            if let Ok(connection) = self.open_sink(session, previous_sink, &topics).await {
-                return Ok(connection);
-            }
-        }
-
-        // There is no usable session, or the sink could not be opened on it. That failure is dropped, because
-        // a lasting one occurs again here.
-        match self.connect_and_open_sink(&topics).await {
-            // The missing table of an earlier topic must not block the topics of this batch.
-            Err(failure)
-                if failure.class == Class::SickObject && topics.len() > self.batch_topics().len() =>
-            {
-                self.connect_and_open_sink(&self.batch_topics()).await
-            }
-            result => result,
-        }
-    }
-
-    /// Returns a session on which the open sink can continue. If this one is lost, a built-in sink gets a new
-    /// one. A custom sink gets `None`, because it may rely on the state of its session, such as a temporary
-    /// table, and has to be opened again.
-    async fn session_for_open_sink(&self, session: ErasedHandle) -> Result<Option<ErasedHandle>, Failure> {
-        match self.session_if_alive(session).await {
-            None if self.config.connector.is_built_in() => self.connect().await.map(Some),
-            session => Ok(session),
-        }
-    }
-
-    async fn connect(&self) -> Result<ErasedHandle, Failure> {
-        let connected = tokio::time::timeout(self.call_max, self.store.connect()).await;
-        connected.map_err(|_| connect_timeout())?.map_err(as_transient_refusal)
-    }
-
-    /// Returns the session unless it has lost its connection since it was last used.
-    async fn session_if_alive(&self, session: ErasedHandle) -> Option<ErasedHandle> {
-        tokio::time::timeout(self.call_max, self.store.rested(session)).await.ok().flatten()
-    }
-
-    async fn connect_and_open_sink(&self, topics: &BTreeSet<String>) -> Result<SinkConnection, Failure> {
-        let session = self.connect().await?;
-        self.open_sink(session, None, topics).await
-    }
-
-    /// Opens a new instance of the sink. It may reuse the table definitions that `previous_sink` has read.
-    async fn open_sink(
-        &self,
-        session: ErasedHandle,
-        previous_sink: Option<&OpenedSink>,
-        topics: &BTreeSet<String>,
-    ) -> Result<SinkConnection, Failure> {
-        let opening = async {
-            let config = self.config.read().map_err(as_transient_refusal)?;
-            let reused = previous_sink.map(|previous| &*previous.sink);
-            let (session, sink) = open_erased(&self.store, session, reused, config, topics).await?;
-
-            if let Some(swaps) = &self.swaps {
-                let known = previous_sink.map(|previous| Arc::clone(&previous.topics)).unwrap_or_default();
-                swaps.check(&self.store, &*sink, topics, &known).await?;
-            }
-            refuse_own_hazards(sink.facts(), topics)?;
-            check_and_record_keys(&*self.store, sink.facts(), topics).await?;
-            Ok((session, sink))
-        };
-        let opened = tokio::time::timeout(self.call_max, opening).await.map_err(|_| connect_timeout())?;
-        let (session, sink) = opened.map_err(as_table_failure)?;
-
-        let sink = OpenedSink {
-            sink: Arc::from(sink),
-            topics: Arc::new(topics.clone()),
-            number: self.next_sink_number,
-        };
-        Ok(SinkConnection { session, sink })
-    }
-}
-
-fn connect_timeout() -> Failure {
-    Failure::new(Class::Timeout, "connect: the database did not answer in time")
-}
-
-/// Turns a fatal connection failure into a transient one. A running sink waits when the server rejects it or
-/// a secret cannot be read, because both worked at startup.
-fn as_transient_refusal(failure: Failure) -> Failure {
-    match failure.class {
-        Class::Fatal => Failure { class: Class::Transient, refused: true, ..failure },
-        _ => failure,
-    }
-}
-
-/// Turns a failure that would prevent a start into `SickObject`, the class for one unusable table. A running
-/// sink waits for that table, and other tables continue.
-pub(super) fn as_table_failure(failure: Failure) -> Failure {
-    match failure.class {
-        Class::Fatal | Class::StaleCatalog | Class::BadRecord => {
-            Failure { class: Class::SickObject, ..failure }
-        }
-        _ => failure,
     }
 }

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use super::attempt::{OpenedSink, SinkConnection, WriteAttempt, as_table_failure};
+use super::attempt::{OpenedSink, SinkConnection, WriteAttempt};
+use super::connecting::as_table_failure;
 use super::opening::open_named_erased;
 use super::transaction::TransactionOutcome;
 use crate::model::error::Failure;

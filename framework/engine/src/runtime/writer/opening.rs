@@ -7,7 +7,7 @@ use crate::model::error::{Class, Failure, SinkError};
 use crate::model::members::TableRequest;
 use crate::model::sink::{ConnectorFacts, Sink, Statements};
 use crate::model::store::Store;
-use crate::runtime::erased::{ErasedHandle, ErasedStore, OpenSink, SinkOpener};
+use crate::runtime::erased::{EarlierSink, ErasedHandle, ErasedStore, OpenSink, SinkOpener};
 
 /// Opens a sink whose type is known.
 ///
@@ -24,16 +24,16 @@ pub async fn open_on<S: Store, K: Sink<S>>(
     end(&**store, tx, opened).await
 }
 
-/// Opens any sink, or extends `previous_sink` if there is one.
+/// Opens any sink.
 pub(crate) async fn open_erased(
     store: &ErasedStore,
     session: ErasedHandle,
-    previous_sink: Option<&dyn OpenSink>,
+    earlier: EarlierSink<'_>,
     config: Box<dyn SinkOpener>,
     topics: &BTreeSet<String>,
 ) -> Result<(ErasedHandle, Box<dyn OpenSink>), Failure> {
     let mut tx = begin(store, session, config.connector()).await?;
-    let opened = config.open(previous_sink, &Vec::from_iter(topics.iter().cloned()), &mut tx).await;
+    let opened = config.open(earlier, &Vec::from_iter(topics.iter().cloned()), &mut tx).await;
     end(store, tx, opened).await
 }
 

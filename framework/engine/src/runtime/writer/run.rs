@@ -66,6 +66,7 @@ use crate::runtime::writer::gaps::GapGuard;
 use crate::runtime::writer::gate::CommitGate;
 use crate::runtime::writer::inbox::DedupeState;
 use crate::runtime::writer::new_fields::NewFieldQueue;
+use crate::runtime::writer::reopening::Reopening;
 use crate::runtime::writer::retry_waits::RetryWaits;
 use crate::runtime::writer::schema_wait::{SchemaWait, SchemaWaitStatus};
 use crate::runtime::writer::state::{GiveUpReason, WriterEffect, WriterEvent, WriterReport, WriterState};
@@ -166,8 +167,10 @@ struct WriterLoop {
     sink: Option<OpenedSink>,
     /// The number that the last task was given for a sink that it opens. Each task gets a new one.
     last_sink_number: u64,
-    /// Whether the sink must be opened again on the current connection.
-    must_reopen_sink: bool,
+    /// How the next attempt opens the sink again.
+    reopening: Reopening,
+    /// How it would have to do that, if the state machine distrusts the outcome of the last attempt.
+    reopening_if_distrusted: Reopening,
 
     /// The token that every try to settle the current commit in doubt writes.
     settle_token: Option<Uuid>,
@@ -492,12 +495,9 @@ impl WriterLoop {
             WriterEffect::Examine { parts, steps, queued } => self.start_examination(parts, steps, queued),
             WriterEffect::Reconnect => {
                 self.connection = None;
-                self.sink = None;
+                self.distrust_sink();
             }
-            WriterEffect::ReopenSink => {
-                self.sink = None;
-                self.must_reopen_sink = true;
-            }
+            WriterEffect::ReopenSink => self.distrust_sink(),
             WriterEffect::Withdraw => self.gate.withdraw(),
             WriterEffect::BackOff { attempts } => {
                 self.back_off_until = Some(Instant::now() + back_off(FIRST_BACK_OFF, attempts))
@@ -506,6 +506,11 @@ impl WriterLoop {
             WriterEffect::Verdict(verdict) => self.count_settled(verdict),
             WriterEffect::Report(report) => self.report(report),
         }
+    }
+
+    fn distrust_sink(&mut self) {
+        self.sink = None;
+        self.reopening = std::mem::replace(&mut self.reopening_if_distrusted, Reopening::All);
     }
 
     fn send_message(&self, message: WriterMessage) {

@@ -23,6 +23,7 @@ use crate::model::schemas::are_unfetched;
 use crate::model::store::Store;
 use crate::runtime::erased::{ErasedHandle, ErasedSessionId, ErasedStore, OpenSink};
 use crate::runtime::writer::attempt::WriteAttempt;
+use crate::util::progress::timeout_for_each_step;
 
 /// What errors call the phases `advance` and `guard`.
 const STORING_OFFSETS: &str = "storing the offsets";
@@ -483,7 +484,7 @@ impl WriteAttempt {
     ) -> Result<T, TransactionOutcome> {
         tokio::select! {
             biased;
-            answer = tokio::time::timeout(self.call_max, call) => {
+            answer = timeout_for_each_step(self.call_max, call) => {
                 answer.map_err(|_| TransactionOutcome::RolledBack(timeout_failure(name, self.call_max)))
             }
             () = self.gate.withdrawn() => Err(TransactionOutcome::Withdrawn),

@@ -37,7 +37,9 @@ use crate::model::sink::Sink;
 use crate::model::store::Store;
 use crate::model::store::built_in;
 use crate::model::tables::{self, TablePreparation};
-use crate::runtime::erased::{ErasedConfig, ErasedConnector, ErasedHandle, ErasedStore, OpenSink};
+use crate::runtime::erased::{
+    EarlierSink, ErasedConfig, ErasedConnector, ErasedHandle, ErasedStore, OpenSink,
+};
 use crate::runtime::supervisor::preflight::refuse_other_connector;
 use crate::runtime::supervisor::refuse_swapped;
 use crate::runtime::writer::{ConfigSource, open_erased, open_named_erased};
@@ -286,8 +288,9 @@ impl<'r> DeadLetterReplay<'r> {
 
     async fn sink(&mut self, place: &TopicPartition) -> Result<Box<dyn OpenSink>, Failure> {
         let (session, topics) = (self.connect().await?, BTreeSet::from([place.topic.to_string()]));
-        let (session, mut sink) =
-            self.timed(open_erased(self.store, session, None, self.config.read()?, &topics)).await?;
+        let (session, mut sink) = self
+            .timed(open_erased(self.store, session, EarlierSink::None, self.config.read()?, &topics))
+            .await?;
         self.session = Some(session);
 
         if sink.facts().has_table_pattern(&place.topic) {

@@ -6,6 +6,7 @@ mod lists;
 mod load;
 mod missing;
 mod names;
+mod restarts;
 mod shards;
 
 use super::*;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use tokio::sync::Mutex;
 
-use super::{OpenedTargets, open_targets};
+use super::{OpenMembers, OpenedTargets, open_targets};
 use crate::config::SinkConfig;
 use crate::model::decision::Explanation;
 use crate::model::error::{Class, Failure};
@@ -110,7 +110,7 @@ impl HazardGuard {
         let others =
             conflicts.iter().filter(|one| topics.contains(one.refused) && !topics.contains(one.other));
         let others = BTreeSet::from_iter(others.map(|conflict| conflict.other.to_string()));
-        let reopened = open_targets(settings, store, config, &others).await;
+        let reopened = open_targets(settings, store, config, &others, OpenMembers::Always).await;
         reopened.map_err(|failure| failure.context("reading a related table"))?.add_hazards(hazards);
 
         let mut conflicts = hazards.conflicts(seniority);

@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
 
-use super::{MoveCheck, OpenedTargets, open_targets, refuse_filled_targets, retry_own_table_error};
+use super::{
+    MoveCheck, OpenMembers, OpenedTargets, open_targets, refuse_filled_targets, retry_own_table_error,
+};
 use crate::config::SinkConfig;
 use crate::model::decision::Explanation;
 use crate::model::error::{Class, Failure};
@@ -30,6 +32,7 @@ pub(super) struct PatternMatches<'a> {
     pub(super) store: &'a Arc<ErasedStore>,
     pub(super) config: &'a ErasedConfig,
     pub(super) topics: &'a Topics,
+    pub(super) members: OpenMembers,
 }
 
 /// A sink that is open for the topics that can be written.
@@ -78,7 +81,7 @@ impl PatternMatches<'_> {
 
     async fn open_for(&self, topics: &[Arc<str>]) -> Result<OpenedTargets, Failure> {
         let names = topics.iter().map(|topic| topic.to_string()).collect();
-        open_targets(self.settings, self.store, self.config, &names).await
+        open_targets(self.settings, self.store, self.config, &names, self.members).await
     }
 
     /// Bisects the list, so that one bad topic among hundreds costs only a few attempts.

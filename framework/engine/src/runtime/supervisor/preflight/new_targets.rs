@@ -13,7 +13,7 @@ pub(crate) async fn check_new_targets(
 ) -> Result<Vec<TopicAndTarget>, Failure> {
     let StartupCheckReport { subscription, monitor, identity, .. } = checked;
     let names: BTreeSet<String> = partitions.keys().map(|name| name.to_string()).collect();
-    let opened = open_targets(settings, store, target_config, &names).await?;
+    let opened = open_targets(settings, store, target_config, &names, OpenMembers::Always).await?;
     checked.hazards.check(settings, store, target_config, &opened).await?;
 
     // A topic that is a copy from another cluster may have records that are in the target already.

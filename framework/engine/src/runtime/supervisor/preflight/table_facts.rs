@@ -76,6 +76,7 @@ async fn record_initial_rows<S: Store>(
     }
 
     for (name, (topic, table)) in tables {
+        crate::util::progress::note_progress();
         match recorder.record_initial_rows(topic, &table).await {
             Ok(()) => {}
             Err(failure) if matches!(failure.class, Class::Transient | Class::WrongServer) => {

@@ -9,7 +9,7 @@ use crate::model::error::{Class, Failure, SinkError};
 use crate::model::store::Store;
 use crate::model::tables::needs_operator;
 use crate::runtime::erased::{ErasedConfig, ErasedHandle, ErasedStore, OpenSink};
-use crate::runtime::supervisor::preflight::open_targets;
+use crate::runtime::supervisor::preflight::{OpenMembers, open_targets};
 
 /// Some topics, each with whether it matters that its targets are empty.
 type AskedTopics = BTreeMap<Arc<str>, bool>;
@@ -28,7 +28,7 @@ impl TargetProbe {
 
     async fn open(&self, topics: &AskedTopics) -> Result<Option<Box<dyn OpenSink>>, Failure> {
         let names = topics.keys().map(ToString::to_string).collect();
-        Ok(open_targets(&self.settings, &self.store, &self.config, &names).await?.sink)
+        Ok(open_targets(&self.settings, &self.store, &self.config, &names, OpenMembers::Always).await?.sink)
     }
 
     /// Begins a transaction, which is rolled back when it is dropped.

@@ -12,6 +12,7 @@ use crate::model::error::{Class, Failure};
 use crate::model::store::{Settled, Step, Store};
 use crate::runtime::writer::attempt::{SinkConnection, WriteAttempt};
 use crate::runtime::writer::gate::CommitGate;
+use crate::runtime::writer::reopening::Reopening;
 use crate::runtime::writer::state::WriterEvent;
 use crate::runtime::writer::transaction::PhaseDurations;
 
@@ -34,10 +35,8 @@ impl WriterLoop {
             let _ = sink.encode(&mut batch);
         }
 
-        let attempt = WriteAttempt {
-            must_reopen_sink: std::mem::take(&mut self.must_reopen_sink),
-            ..self.new_attempt(batch, steps)
-        };
+        let attempt =
+            WriteAttempt { reopening: std::mem::take(&mut self.reopening), ..self.new_attempt(batch, steps) };
         let connection = self.connection.take();
         self.attempt_task = Some(self.runtime.spawn(attempt.run(connection).in_current_span()));
     }
@@ -56,7 +55,7 @@ impl WriterLoop {
             inbox: self.settings.inbox.clone(),
             swaps: Some(Arc::clone(&self.settings.swaps)),
             gaps: Some(Arc::clone(&self.settings.gaps)),
-            must_reopen_sink: false,
+            reopening: Reopening::Never,
             call_max: self.settings.call_max,
             next_sink_number: self.last_sink_number,
             sink: None,

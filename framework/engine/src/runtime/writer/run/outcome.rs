@@ -41,7 +41,7 @@ impl WriterLoop {
     /// Handles the result of the task that ran a write attempt.
     pub(super) fn on_attempt_ended(&mut self, result: Result<EndedAttempt, JoinError>) {
         self.attempt_task = None;
-        let EndedAttempt { attempt, connection, mut outcome } = match result {
+        let EndedAttempt { attempt, connection, mut outcome, reopening } = match result {
             Ok(ended) => ended,
             Err(error) if self.gate.passed() => {
                 tracing::error!("the task that ran the transaction failed after COMMIT was sent: {error}");
@@ -51,6 +51,7 @@ impl WriterLoop {
         };
 
         self.keep_connection(connection);
+        self.reopening_if_distrusted = reopening;
         if attempt.sink.is_some() {
             self.sink = attempt.sink;
         }

@@ -17,6 +17,7 @@ use crate::runtime::writer::backlog::BatchBacklog;
 use crate::runtime::writer::batch_builder::BatchBuilder;
 use crate::runtime::writer::buffered::{BufferedCounts, SharedBufferedRecords};
 use crate::runtime::writer::gate::CommitGate;
+use crate::runtime::writer::reopening::Reopening;
 use crate::runtime::writer::state::WriterState;
 
 /// The supervisor's handle to a writer's thread.
@@ -88,7 +89,8 @@ pub(crate) fn start(
         connection: None,
         sink: None,
         last_sink_number: 0,
-        must_reopen_sink: false,
+        reopening: Reopening::Never,
+        reopening_if_distrusted: Reopening::All,
         settle_token: None,
         in_doubt_batch: None,
         back_off_until: None,

@@ -20,6 +20,7 @@ use crate::model::store::{
     Claim, DeadLetterLimit, EventRow, Fence, Identity, Row, Settled, Starts, Step, Wanted,
 };
 use crate::runtime::erased::{ErasedConnector, erase};
+use crate::runtime::writer::Reopening;
 use crate::runtime::writer::attempt::{OpenedSink, SinkConnection};
 use crate::runtime::writer::gate::CommitGate;
 
@@ -124,7 +125,7 @@ impl ScriptedStore {
             accepted_rows: AcceptedRows::None,
             swaps: None,
             gaps: None,
-            must_reopen_sink: false,
+            reopening: Reopening::Never,
             call_max: Duration::from_millis(200),
             next_sink_number: 1,
             sink: None,
@@ -459,8 +460,12 @@ async fn closed_idle_session_is_replaced_before_the_transaction() {
         let script = ScriptedStore { session_is_open, ..ScriptedStore::successful() };
         let parts: Vec<Part> = (0..2).map(|partition| part(partition, false)).collect();
         let steps = parts.iter().map(step).collect();
-        let sink =
-            OpenedSink { sink: erase(script.clone()), topics: Arc::new(["t".to_owned()].into()), number: 0 };
+        let sink = OpenedSink {
+            sink: erase(script.clone()),
+            topics: Arc::new(["t".to_owned()].into()),
+            reread: None,
+            number: 0,
+        };
         let attempt = script.attempt(Batch::new(parts), steps);
         let outcome = attempt.run(Some(SinkConnection { session: session(), sink })).await.outcome;
         if session_is_open {
@@ -482,7 +487,8 @@ async fn session_closed_during_encoding_counts_as_a_timeout() {
         };
         let parts: Vec<Part> = (0..2).map(|partition| part(partition, false)).collect();
         let steps = parts.iter().map(step).collect();
-        let sink = OpenedSink { sink: erase(script.clone()), topics: Arc::default(), number: 0 };
+        let sink =
+            OpenedSink { sink: erase(script.clone()), topics: Arc::default(), reread: None, number: 0 };
         let mut attempt = script.attempt(Batch::new(parts), steps);
         match attempt
             .encode_and_write(&sink, session(), &crate::model::inbox::DedupePlan::default())
@@ -505,10 +511,11 @@ async fn new_topic_extends_the_sink_unless_tables_are_reread() {
         let sink = OpenedSink {
             sink: erase(script.clone()),
             topics: Arc::new(["old".to_owned()].into()),
+            reread: None,
             number: 0,
         };
         let attempt = WriteAttempt {
-            must_reopen_sink: reread,
+            reopening: if reread { Reopening::All } else { Reopening::Never },
             ..script.attempt(Batch::new(vec![part(0, false)]), Vec::new())
         };
         let connected = attempt.ensure_connected(Some(SinkConnection { session: session(), sink })).await;

@@ -46,7 +46,7 @@ fn encode(batch: &mut Batch, number: u64, is_built_in: bool, rejected: &[i64]) -
     } else {
         erase(RejectingSink::<false> { rejected, sizes: Arc::clone(&sizes) })
     };
-    let opened = OpenedSink { sink, topics: Arc::default(), number };
+    let opened = OpenedSink { sink, topics: Arc::default(), reread: None, number };
 
     let bad = match opened.encode(batch) {
         Ok(()) => Vec::new(),
