@@ -4,7 +4,7 @@
 //! Each run of rows gets its own statements, or goes into a [`Block`] with the runs beside it. [`cost`] says
 //! which is cheaper. A role that cannot run a block sends a statement for each run, or for each row.
 //!
-//! Invariant: the steps and their order do not depend on that choice.
+//! Invariant: the steps, their order and the generated IDs do not depend on the distance to the server.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
@@ -21,8 +21,8 @@ use crate::parameter_types::ParameterTypes;
 use crate::parsing;
 use crate::statement::{self, StatementReuse, WriteStatement};
 
-/// A step whose rows need no more runs than this keeps them in the order of their keys.
-const UNGATHERED_RUNS_MAX: usize = 4;
+/// This many runs can have statements at any distance, so their rows stay in the order of their keys.
+const SHORT_BATCH_RUNS: usize = 4;
 /// This many rows with the same columns are brought together in one run, and may always have a statement.
 const LARGE_GROUP_ROWS: usize = 500;
 /// The number of different column lists for which the short runs of a table get their own statements.
@@ -133,7 +133,7 @@ impl EncodedBatch {
             for (nth, row) in run.rows.iter().enumerate() {
                 if run.step.table_changes.table.lacks_plpgsql
                     && let only = run.only(nth)
-                    && let Some(statements) = statement::for_run(&only)
+                    && let Some(statements) = statement::for_run(&only, true)
                 {
                     self.add_whole_run(&only, statements, &mut block);
                     continue;
@@ -199,11 +199,10 @@ fn choose_statements(
     let prices = Prices::new(&first.step.table_changes.table.link, open_tables);
     let mut costs = prices.of_runs(runs);
 
-    let needs_statement = |run: &Run<'_>| {
-        run.step.table_changes.table.lacks_plpgsql
-            || (attempt != Attempt::First && statement::is_self_referential(run))
-    };
-    for (_, cost) in runs.iter().zip(&mut costs).filter(|(run, _)| needs_statement(run)) {
+    let is_short_batch =
+        runs.iter().filter(|run| run.step.operation != Operation::Lock).count() <= SHORT_BATCH_RUNS;
+    let are_required = Vec::from_iter(runs.iter().map(|run| needs_statement(run, attempt, is_short_batch)));
+    for (cost, _) in costs.iter_mut().zip(&are_required).filter(|(_, is_required)| **is_required) {
         cost.in_block = IMPOSSIBLE;
     }
 
@@ -217,8 +216,9 @@ fn choose_statements(
                 continue;
             }
 
-            let may_have_statement = needs_statement(run) || admit_columns(run);
-            built[nth] = may_have_statement.then(|| statement::for_run(run)).flatten();
+            if are_required[nth] || admit_columns(run) {
+                built[nth] = statement::for_run(run, are_required[nth]);
+            }
             let cost = &mut costs[nth];
             let estimate = cost.alone;
             match &built[nth] {
@@ -238,6 +238,18 @@ fn choose_statements(
     }
 }
 
+/// Returns whether a run gets statements whatever they cost, if it can have any.
+///
+/// A statement can leave gaps in a sequence where a block would not. The distance must not change an ID, so only
+/// the shape of the batch decides whether that is accepted.
+fn needs_statement(run: &Run<'_>, attempt: Attempt, is_short_batch: bool) -> bool {
+    let accepts_gaps = || run.rows.len() >= LARGE_GROUP_ROWS || (is_short_batch && admit_columns(run));
+
+    run.step.table_changes.table.lacks_plpgsql
+        || (attempt != Attempt::First && statement::is_self_referential(run))
+        || (statement::has_sequences_to_spare(run) && accepts_gaps())
+}
+
 /// Returns the distinct statements whose parameters these runs send.
 fn parameter_types_of(runs: &[Run<'_>]) -> Vec<ParameterTypes> {
     let mut used = BTreeSet::new();
@@ -255,7 +267,7 @@ fn runs_of<'s>(step: &'s Step<'s>, kept: &[usize]) -> Vec<Run<'s>> {
 
 fn has_few_shared_runs(step: &Step<'_>) -> bool {
     let kept = statement::kept_columns(step);
-    !kept.is_empty() && !step.is_ordered && runs_of(step, &kept).len() <= UNGATHERED_RUNS_MAX
+    !kept.is_empty() && !step.is_ordered && runs_of(step, &kept).len() <= SHORT_BATCH_RUNS
 }
 
 /// Returns whether a statement may name the columns of this run. Each list of columns is a new entry in the

@@ -208,3 +208,38 @@ async fn a_kept_table_is_read_again_before_a_second_failure_is_believed() {
     assert!(tables.writer.first_failure.unwrap().ends_with("t0 was altered"));
     assert_eq!(schema.texts("SELECT amount::text FROM t1 ORDER BY id").await, ["9", "3", "9", "3"]);
 }
+
+/// One statement for these rows would draw a number for each record, and not only for each new row.
+#[tokio::test]
+async fn the_distance_changes_no_generated_id() {
+    for (options, setup) in [
+        ("mode = 'insert-ignore'", ""),
+        ("mode = 'upsert', delete = 'none'", "CREATE TABLE child () INHERITS (t0)"),
+    ] {
+        for distance in [Distance::Near, Distance::Far] {
+            let schema = Schema::make("many_tables").await;
+            let topics = std::collections::BTreeSet::from_iter((0..5).map(|table| format!("t{table}")));
+            for table in &topics {
+                schema.execute(&format!("CREATE TABLE {table} (id bigserial, ext integer UNIQUE)")).await;
+            }
+            schema.execute(&format!("INSERT INTO t0 (ext) VALUES (2); {setup}")).await;
+
+            let message = |topic: &str, ext: i32| Message {
+                place: TopicPartition::new(topic, 0),
+                key: String::new(),
+                value: Some(format!(r#"{{"ext":{ext}}}"#)),
+                header: None,
+            };
+            let messages = topics.iter().flat_map(|topic| [1, 1, 2, 3].map(|ext| message(topic, ext)));
+            let messages = Vec::from_iter(messages);
+
+            let mappings = &format!("table = {{ key = ['ext'], key_from = 'value', {options} }}");
+            let settings = Settings { url: schema.url(), is_pooled: false, mappings, topics, partitions: 1 };
+            crate::harness::writer::migrate(schema.url()).await;
+            Writer::connect_at(&settings, distance).await.unwrap().write(&messages).await.unwrap();
+
+            let ids = schema.texts("SELECT id::text FROM t0 ORDER BY ext").await;
+            assert_eq!(ids, ["2", "1", "3"], "{options} {distance:?}");
+        }
+    }
+}

@@ -98,8 +98,19 @@ pub(crate) fn has_parsed_values(run: &Run<'_>) -> bool {
     run.columns.iter().any(|column| run.step.table_changes.table.cast(*column).is_some())
 }
 
-/// Returns the statements for a whole run, or `None` if it can only be written row by row.
-pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
+/// Returns whether the rows of a run that exist already should draw no number from some sequence.
+pub(crate) fn has_sequences_to_spare(run: &Run<'_>) -> bool {
+    let table_changes = run.step.table_changes;
+    let stored = || table_changes.changes.merge().stored_columns(&run.columns);
+
+    run.step.operation == Operation::Insert
+        && !table_changes.table.sequences.is_empty()
+        && !lookup::sequences_to_spare(table_changes, &stored()).is_empty()
+}
+
+/// Returns the statements for a whole run, or `None` if it can only be written row by row. `may_leave_gaps` says
+/// whether they may draw numbers from a 64-bit sequence that single rows would spare.
+pub(crate) fn for_run(run: &Run<'_>, may_leave_gaps: bool) -> Option<Vec<WriteStatement>> {
     let table = &*run.step.table_changes.table;
     let operation = run.step.operation;
 
@@ -123,7 +134,7 @@ pub(crate) fn for_run(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
 
     match operation {
         Operation::Truncate | Operation::Custom => None,
-        Operation::Insert => inserts(run),
+        Operation::Insert => inserts(run, may_leave_gaps),
         Operation::UpdateOrInsert => lookup::update_and_insert(run),
         Operation::Lock => lookup::locks(run).or_else(|| Some(by_key::probes(run))),
         Operation::Find => Some(by_key::probes(run)),
@@ -214,13 +225,18 @@ fn prefers_joined_update(run: &Run<'_>) -> bool {
 ///
 /// ON CONFLICT draws a number from each sequence even if the row exists, which could use the sequence up. The
 /// statements therefore *spare* the sequences if they can, so that only new rows draw numbers.
-fn inserts(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
+fn inserts(run: &Run<'_>, may_leave_gaps: bool) -> Option<Vec<WriteStatement>> {
     let table_changes = run.step.table_changes;
     let table = &*table_changes.table;
     let stored = table_changes.changes.merge().stored_columns(&run.columns);
     let sequences = lookup::sequences_to_spare(table_changes, &stored);
     if sequences.is_empty() {
         return Some(insert::from_parameters(run));
+    }
+
+    // Only upserts have distinct keys. A statement would draw a number for each row that repeats a new key.
+    if !may_leave_gaps && table_changes.mode != Mode::Upsert && run.rows.len() > 1 {
+        return None;
     }
 
     // Existing rows draw no number if they are inserted with the IDs that they already have.
@@ -238,7 +254,8 @@ fn inserts(run: &Run<'_>) -> Option<Vec<WriteStatement>> {
     let can_be_spared =
         |sequence: &SequenceColumn| may_update || (sequence.may_reuse_id && !table.lacks_plpgsql);
 
-    // Single rows are slow, so they are used only for a sequence that can run out.
-    let single_rows_help = sequences.iter().any(|sequence| sequence.can_run_out && can_be_spared(sequence));
+    // Single rows are slow, so gaps are accepted unless the sequence can run out.
+    let single_rows_help =
+        sequences.iter().any(|sequence| (sequence.can_run_out || !may_leave_gaps) && can_be_spared(sequence));
     if single_rows_help { None } else { Some(insert::from_parameters(run)) }
 }
