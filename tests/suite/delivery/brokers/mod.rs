@@ -4,6 +4,7 @@
 mod cluster_ids;
 mod empty_metadata;
 mod lost_replies;
+mod many_sinks;
 mod permissions;
 mod refused_batches;
 mod samples;

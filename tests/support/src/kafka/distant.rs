@@ -3,10 +3,11 @@
 //! Like a broker, it serves one request of a connection at a time. The delays of the network overlap, but the
 //! times that the requests take add up. Producers with `acks = 0` are not supported.
 
+use std::collections::{HashMap, HashSet};
 use std::io;
 use std::net::Ipv4Addr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
@@ -32,6 +33,8 @@ struct Link {
     delay: Duration,
     request_time: Duration,
     requests: AtomicU64,
+    /// For each API key, the number of connections that have sent such a request.
+    connections: Mutex<HashMap<i16, usize>>,
 }
 
 impl DistantBroker {
@@ -39,7 +42,13 @@ impl DistantBroker {
     /// at least `request_time`, and its response then travels for `delay`.
     pub fn in_front_of(address: &str, delay: Duration, request_time: Duration) -> Self {
         let route = Route::to_running_broker(address);
-        let link = Arc::new(Link { route, delay, request_time, requests: AtomicU64::new(0) });
+        let link = Arc::new(Link {
+            route,
+            delay,
+            request_time,
+            requests: AtomicU64::new(0),
+            connections: Mutex::default(),
+        });
 
         let on_thread = Arc::clone(&link);
         let relay = Relay::start(route.from, async move |client| on_thread.serve(client).await);
@@ -55,6 +64,15 @@ impl DistantBroker {
     pub fn requests(&self) -> u64 {
         self.link.requests.load(Ordering::SeqCst)
     }
+
+    /// Returns the number of connections that have sent a request of this type.
+    pub fn connections_with(&self, api: ApiKey) -> usize {
+        self.link.connections.lock().expect("the counts").get(&(api as i16)).copied().unwrap_or(0)
+    }
+}
+
+fn api_key(request: &[u8]) -> i16 {
+    i16::from_be_bytes([request[4], request[5]])
 }
 
 impl Link {
@@ -64,9 +82,13 @@ impl Link {
         let (queue, mut queued) = mpsc::unbounded_channel();
 
         let requests = async {
-            let mut buffer = BytesMut::new();
+            let (mut buffer, mut sent) = (BytesMut::new(), HashSet::new());
             loop {
                 let request = relay::read_message(&mut from_client, &mut buffer, split_frame).await?;
+                if sent.insert(api_key(&request)) {
+                    *self.connections.lock().expect("the counts").entry(api_key(&request)).or_default() += 1;
+                }
+
                 let response = self.exchange(&mut broker, &request).await?;
                 queue.send((Instant::now() + self.delay, response)).map_err(io::Error::other)?;
             }
@@ -91,7 +113,7 @@ impl Link {
         broker.write_all(request).await?;
 
         let mut response = relay::read_message(broker, &mut BytesMut::new(), split_frame).await?;
-        let api = ApiKey::try_from(i16::from_be_bytes([request[4], request[5]]));
+        let api = ApiKey::try_from(api_key(request));
         if matches!(api, Ok(ApiKey::Metadata | ApiKey::FindCoordinator | ApiKey::DescribeCluster)) {
             replace_address(&mut response, self.route);
         }

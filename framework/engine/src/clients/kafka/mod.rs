@@ -56,7 +56,7 @@ pub(crate) mod monitor;
 pub(crate) mod offline;
 pub(crate) use self::monitor::TopicCleanup;
 pub(crate) use monitor::{GroupClient, LogReader};
-pub(crate) use monitor::{GroupMember, NextRecord, TransactionContents};
+pub(crate) use monitor::{GroupMember, GroupMembers, NextRecord, TransactionContents};
 pub(crate) use monitor::{MemberAssignment, OversizedResponse, PartitionBounds, TopicWritability};
 pub(crate) mod store;
 pub use producer::{Header, OutgoingRecord};

@@ -74,7 +74,6 @@ struct SharedRequests {
     polled_topics: SharedRequest<Arc<str>, TopicFacts>,
     ends: SharedRequest<TopicPartition, Result<PartitionBounds, String>>,
     polled_ends: SharedRequest<TopicPartition, Result<PartitionBounds, String>>,
-    visible_groups: SharedRequest<String, GroupMembers>,
     /// librdkafka lists one consumer group at a time, so these requests can only take turns.
     group_turn: tokio::sync::Mutex<()>,
 }
@@ -91,7 +90,6 @@ impl SharedRequests {
             polled_topics: SharedRequest::new(POLL_LINGER, |_| false),
             ends: SharedRequest::new(Duration::ZERO, Result::is_err),
             polled_ends: SharedRequest::new(POLL_LINGER, Result::is_err),
-            visible_groups: SharedRequest::new(Duration::ZERO, |_| false),
             group_turn: tokio::sync::Mutex::default(),
         }
     }

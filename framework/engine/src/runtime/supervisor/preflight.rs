@@ -71,7 +71,7 @@ use crate::runtime::erased::{
 };
 use crate::runtime::supervisor::claimer::TopicSet;
 use crate::runtime::supervisor::completeness::CompletenessTracker;
-use crate::runtime::supervisor::handover::{HandoverFindings, HandoverGuard, MirrorComparison};
+use crate::runtime::supervisor::handover::{HandoverFindings, HandoverGuard, MirrorComparison, OwnGroup};
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::samples;
 use crate::runtime::supervisor::start_decision::{StartGuard, TopicStarts};
@@ -219,8 +219,10 @@ pub(crate) async fn run_checks(
 
         // A relay and a sink to Kafka have other guards. After its target was emptied, a sink would take its
         // own replicas for another sink.
-        let may_wait = handover.own_group.is_some() && claimed_before.is_empty();
-        if !may_wait || !wait_outside_group(&checks, target_config, &found.topics).await? {
+        let Some(own_group) = handover.own_group.as_deref().filter(|_| claimed_before.is_empty()) else {
+            break found;
+        };
+        if !wait_outside_group(&checks, target_config, own_group, &found.topics).await? {
             break found;
         }
     };
@@ -334,10 +336,11 @@ async fn find_topics(
 async fn wait_outside_group(
     checks: &StartupChecks<'_>,
     target_config: &ErasedConfig,
+    own_group: &OwnGroup,
     topics: &SelectedTopics,
 ) -> Result<bool, Failure> {
     let StartupChecks { settings, store, live: Some(live), .. } = *checks else { return Ok(false) };
-    let group = SharedGroup { checks, partitions: &topics.partitions_with_left_out };
+    let group = SharedGroup { checks, own_group, partitions: &topics.partitions_with_left_out };
     let Some(conflict) = group.find_conflict().await? else { return Ok(false) };
 
     // A waiting process lets a rollout stop the old ones, so it must not be refused only afterwards.

@@ -42,6 +42,8 @@ pub(super) struct MonitorContext {
     pub(super) skips: SkipDetector,
     /// The text of the last error. The error that a poll returns has only its code.
     pub(super) last_reason: Mutex<String>,
+    /// Whether the client has reported that access to its group is denied, which it does only once.
+    pub(super) was_group_denied: AtomicBool,
 }
 
 impl ClientContext for MonitorContext {
@@ -62,6 +64,9 @@ impl ClientContext for MonitorContext {
 
     fn error(&self, error: KafkaError, reason: &str) {
         reason.clone_into(&mut locked(&self.last_reason));
+        if error.rdkafka_error_code() == Some(ErrorCode::GroupAuthorizationFailed) {
+            self.was_group_denied.store(true, Ordering::Relaxed);
+        }
         if error.rdkafka_error_code() != Some(ErrorCode::AllBrokersDown) {
             self.words.note(reason);
         }

@@ -1,4 +1,4 @@
-//! Reads and writes the offsets of a group without joining it.
+//! Reads and writes the offsets of a group, and lists its members, without joining it.
 //!
 //! This module must not use `ListConsumerGroupOffsets`. That finds the coordinator with the same code as
 //! `DescribeConsumerGroups`, in which librdkafka 2.16.0 ends the process if a response is overdue.
@@ -12,14 +12,11 @@ use rdkafka::error::KafkaError;
 use rdkafka::{Offset, TopicPartitionList};
 
 use super::idle::{self, IdleClient};
-use super::{MonitorClient, PropertySource, client_of, config, locked};
+use super::{GroupMembers, MonitorClient, MonitorError, PropertySource, TIMEOUT, client_of, config, locked};
 use crate::clients::kafka::last_timeout::LastTimeout;
 use crate::clients::kafka::producer::{GroupOffset, ProducerError};
-use crate::clients::kafka::{ErrorCode, SecretsFingerprint};
+use crate::clients::kafka::{ErrorCode, SecretsFingerprint, ffi};
 use crate::model::record::TopicPartition;
-
-/// The number of events that are polled at once. A client produces fewer between two polls.
-const EVENTS_MAX: usize = 32;
 
 /// A client, with the secrets that it was created with and its creation time.
 type CachedClient = (Arc<MonitorClient>, SecretsFingerprint, Instant);
@@ -48,7 +45,7 @@ impl super::Monitor {
     ) -> Result<Vec<(TopicPartition, i64)>, String> {
         let properties = locked(&self.0.properties).clone();
         let source: PropertySource = Arc::new(move || Ok(properties.clone()));
-        let offsets = GroupClient::alone(&source, &group.into()).offsets(places, super::TIMEOUT).await;
+        let offsets = GroupClient::alone(&source, &group.into()).offsets(places, TIMEOUT).await;
         let offsets = offsets.map_err(|trouble| trouble.to_string())?;
         Ok(offsets.into_iter().map(|committed| (committed.place, committed.offset)).collect())
     }
@@ -127,17 +124,45 @@ impl GroupClient {
         .await
     }
 
+    /// Returns the live members of the group, or none if the brokers do not describe it to us.
+    ///
+    /// This takes up to three requests, which librdkafka cannot merge with those for other groups. On the
+    /// monitor's connection, sinks that start together would wait for the requests of all others.
+    pub(crate) async fn visible_members(self: &Arc<Self>) -> Result<GroupMembers, MonitorError> {
+        let described =
+            self.with_client(|this, client| match ffi::describe_members(client, &this.group, TIMEOUT) {
+                Ok(found) => Ok(found.into()),
+                Err(error) if error.is_permanent() => Ok(GroupMembers::default()),
+                Err(error) => Err(ProducerError { reason: error.reason, ..error.code.into() }),
+            });
+        let described = described.await;
+
+        if described.as_ref().is_err_and(|trouble| trouble.code == ErrorCode::OperationTimedOut) {
+            // The request is still pending in the client, and must not be left to expire there.
+            close(locked(&self.made).take());
+        }
+        described.map_err(|trouble| MonitorError::Transient(format!("group {}: {trouble}", self.group)))
+    }
+
+    /// Sends a request about the group's offsets.
     async fn ask<T: Send + 'static>(
         self: &Arc<Self>,
         question: impl FnOnce(&MonitorClient) -> Result<T, ProducerError> + Send + 'static,
+    ) -> Result<T, ProducerError> {
+        self.with_client(|this, client| this.explained(client, question(client))).await
+    }
+
+    /// Runs a call of the client on the blocking thread pool.
+    async fn with_client<T: Send + 'static>(
+        self: &Arc<Self>,
+        call: impl FnOnce(&Self, &MonitorClient) -> Result<T, ProducerError> + Send + 'static,
     ) -> Result<T, ProducerError> {
         let this = Arc::clone(self);
         let asked = tokio::task::spawn_blocking(move || {
             let unmade = |reason| ProducerError { reason, ..ErrorCode::InvalidArgument.into() };
             let client = this.client().map_err(unmade)?;
             let began = Instant::now();
-            let answer =
-                this.explained(&client, question(&client)).inspect_err(|_| this.last_timeout.failed(began));
+            let answer = call(&this, &client).inspect_err(|_| this.last_timeout.failed(began));
             // The secrets may have been rotated.
             if answer.is_err() {
                 locked(&this.made).take_if(|(_, secrets, _)| secrets.are_outdated(&this.source));
@@ -162,9 +187,8 @@ impl GroupClient {
     }
 
     fn read_events(&self, client: &MonitorClient) {
-        let mut reported_codes =
-            (0..EVENTS_MAX).filter_map(|_| client.poll(Duration::ZERO)?.err()?.rdkafka_error_code());
-        if reported_codes.any(|code| code == ErrorCode::GroupAuthorizationFailed) {
+        ffi::serve(client);
+        if client.context().was_group_denied.swap(false, Ordering::Relaxed) {
             self.is_refused.store(true, Ordering::Relaxed);
         }
     }

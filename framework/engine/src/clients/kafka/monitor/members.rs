@@ -4,16 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use futures_util::future::try_join_all;
-
 use super::{GroupClient, Monitor, MonitorError, PropertySource, TIMEOUT, locked};
-use crate::clients::kafka::ffi::{self, AdminError};
+use crate::clients::kafka::ffi::{self, AdminError, GroupDescription};
 use crate::clients::kafka::producer::GroupOffset;
 use crate::clients::kafka::{ErrorCode, GroupProgress, TAKEN};
 use crate::model::record::TopicPartition;
-
-/// librdkafka sends two requests for each group, and a slow broker must answer all of them within the timeout.
-const GROUPS_AT_ONCE: usize = 8;
 
 /// A member of a consumer group. A process that was killed remains a member until its session times out.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -45,6 +40,12 @@ impl GroupMembers {
     /// Returns the member that the partition is assigned to.
     pub fn owner(&self, partition: &TopicPartition) -> Option<&GroupMember> {
         self.members.iter().find(|member| member.partitions.contains(partition))
+    }
+}
+
+impl From<GroupDescription> for GroupMembers {
+    fn from(found: GroupDescription) -> Self {
+        Self { members: found.members, is_rebalancing: found.is_rebalancing }
     }
 }
 
@@ -104,34 +105,10 @@ impl Monitor {
     /// # Errors
     /// The group's coordinator does not answer, or we may not describe the group.
     pub async fn group_members(&self, group: &str) -> Result<GroupMembers, MonitorError> {
-        self.describe_members(group, |_| false).await
-    }
-
-    /// Returns the live members of a consumer group, or none if the brokers do not describe it to us.
-    pub(crate) async fn visible_group(&self, group: &str) -> Result<GroupMembers, MonitorError> {
-        let describe = |groups| self.describe_visible(groups);
-        Ok(self.0.requests.visible_groups.get(&[group.to_owned()], describe).await?.remove(0))
-    }
-
-    async fn describe_visible(&self, groups: Vec<String>) -> Result<Vec<GroupMembers>, MonitorError> {
-        let mut described = Vec::new();
-        for chunk in groups.chunks(GROUPS_AT_ONCE) {
-            let requests = chunk.iter().map(|group| self.describe_members(group, AdminError::is_permanent));
-            described.extend(try_join_all(requests).await?);
-        }
-        Ok(described)
-    }
-
-    async fn describe_members(
-        &self,
-        group: &str,
-        counts_as_empty: fn(&AdminError) -> bool,
-    ) -> Result<GroupMembers, MonitorError> {
         let (group, timed_out) = (group.to_owned(), Arc::new(AtomicBool::new(false)));
         let flag = Arc::clone(&timed_out);
         let described = self.ask(move |client| match ffi::describe_members(client, &group, TIMEOUT) {
-            Ok(found) => Ok(GroupMembers { members: found.members, is_rebalancing: found.is_rebalancing }),
-            Err(error) if counts_as_empty(&error) => Ok(GroupMembers::default()),
+            Ok(found) => Ok(found.into()),
             Err(error) => {
                 flag.store(error.code == ErrorCode::OperationTimedOut, Ordering::Relaxed);
                 Err(AdminError { reason: format!("group {group}: {}", error.reason), ..error })

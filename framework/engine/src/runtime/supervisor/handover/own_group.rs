@@ -1,7 +1,7 @@
 //! Reads the sink's own consumer group, which has its mirrored offsets and those of any other program.
 
 use super::{ANSWER_MAX, CONNECT, MirrorComparison, WatchedGroup, listed};
-use crate::clients::kafka::{ErrorCode, GroupProgress, refusal};
+use crate::clients::kafka::{ErrorCode, GroupMembers, GroupProgress, refusal};
 use crate::model::error::{Class, Failure};
 use crate::model::record::TopicPartition;
 use crate::runtime::supervisor::start_decision::TopicStarts;
@@ -29,6 +29,11 @@ impl OwnGroup {
         })
     }
 
+    /// Returns the live members of the group, or none if the brokers do not describe it to us.
+    pub(crate) async fn members(&self) -> Result<GroupMembers, Failure> {
+        self.0.client.visible_members().await.map_err(starts::from_kafka)
+    }
+
     /// Says whether the mirror matches the stored offsets, unless it has nothing to match or is still being
     /// written. Fails if Kafka Connect could continue from it.
     pub(super) async fn look(&self, topics: &TopicStarts) -> Result<Option<MirrorComparison>, Failure> {
@@ -38,7 +43,7 @@ impl OwnGroup {
         }
 
         // Unlike a listing, this needs no other broker than the group's coordinator.
-        let members = self.0.monitor.visible_group(&self.0.name).await.map_err(starts::from_kafka)?.members;
+        let members = self.members().await?.members;
         self.refuse_connect(members.iter().map(|member| (&*member.client_id, &*member.host)))?;
 
         let differing = topics.values().flat_map(|start| {

@@ -17,6 +17,7 @@ use crate::model::error::Failure;
 use crate::model::store::halts::group_in_use;
 use crate::model::store::{Store, built_in};
 use crate::runtime::supervisor::foreign_members::CLAIMS_WITHIN;
+use crate::runtime::supervisor::handover::OwnGroup;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::runtime::supervisor::starts;
@@ -35,6 +36,7 @@ const LOOK_MAX: Duration = Duration::from_secs(20);
 /// The consumer group of a sink that is starting.
 pub(super) struct SharedGroup<'c> {
     pub(super) checks: &'c StartupChecks<'c>,
+    pub(super) own_group: &'c OwnGroup,
     /// The sink's topics, with their partition counts.
     pub(super) partitions: &'c BTreeMap<Arc<str>, i32>,
 }
@@ -42,8 +44,7 @@ pub(super) struct SharedGroup<'c> {
 impl SharedGroup<'_> {
     /// Returns a message about a member that writes elsewhere, unless this database has offsets.
     pub(super) async fn find_conflict(&self) -> Result<Option<String>, Failure> {
-        let StartupChecks { settings, monitor, selection, retry, .. } = *self.checks;
-        let describe = || async { monitor.visible_group(&settings.group).await.map_err(starts::from_kafka) };
+        let StartupChecks { settings, selection, retry, .. } = *self.checks;
         let mut first_seen = None;
 
         // A static member stays in the group after it has stopped, and the one with our id is our last run.
@@ -51,7 +52,7 @@ impl SharedGroup<'_> {
         let is_other = |member: &&GroupMember| own_id.is_none() || member.instance_id.as_deref() != own_id;
 
         while !retry.database(|| self.has_offsets()).await? {
-            let group = retry.wait(AwaitedService::Group, describe).await?;
+            let group = retry.wait(AwaitedService::Group, || self.own_group.members()).await?;
             let mut members = group.members.iter().filter(is_other);
             let holder =
                 members.find(|member| member.partitions.iter().any(|place| selection.select(&place.topic)));
