@@ -52,9 +52,7 @@ impl Database for Mysql {
             let actions = catalog::disabled_actions(tx, &table).await?;
             table.objects.extend(actions);
         }
-        if catalog::runs_user_code(tx, &table, keys).await? {
-            tx.sql().stop_sharing_sessions();
-        }
+        Self::adapt_to_table(tx, &table, keys).await?;
 
         table.objects.extend(catalog::wasted_ids(tx, &table));
         catalog::with_time_zone(tx, table).await
@@ -62,6 +60,13 @@ impl Database for Mysql {
 
     async fn altered_tables(tx: &mut Tx, tables: &[&Table]) -> Result<Option<Vec<bool>>, SinkError> {
         Ok(catalog::altered_tables(tx, tables).await?)
+    }
+
+    async fn adapt_to_table(tx: &mut Tx, table: &Table, keys: &TableMappingSection) -> Result<(), SinkError> {
+        if catalog::runs_user_code(tx, table, keys).await? {
+            tx.sql().stop_sharing_sessions();
+        }
+        Ok(())
     }
 
     async fn vacancy(tx: &mut Tx, name: &TableName) -> Result<Option<TableName>, SinkError> {

@@ -65,20 +65,30 @@ impl Database for Postgres {
             catalog::find_taken_ids(tx, &mut table).await?;
         }
 
-        // A user's code, such as a trigger, may leave state in a session that other sinks must not see.
-        if catalog::runs_user_code(&table, options) {
-            tx.stop_sharing_sessions();
-        }
-        if catalog::may_run_queries(&table) {
-            tx.expect_user_queries();
-        }
-
+        Self::adapt_to_table(tx, &table, options).await?;
         catalog::add_missing_permissions(tx, &mut table).await?;
         catalog::with_time_zone(tx, table, options).await
     }
 
     async fn altered_tables(tx: &mut Tx, tables: &[&Table]) -> Result<Option<Vec<bool>>, SinkError> {
         Ok(catalog::altered_tables(tx, tables).await?)
+    }
+
+    async fn adapt_to_table(
+        tx: &mut Tx,
+        table: &Table,
+        options: &TableMappingSection,
+    ) -> Result<(), SinkError> {
+        tx.disable_jit().await?;
+
+        // A user's code, such as a trigger, may leave state in a session that other sinks must not see.
+        if catalog::runs_user_code(table, options) {
+            tx.stop_sharing_sessions();
+        }
+        if catalog::may_run_queries(table) {
+            tx.expect_user_queries();
+        }
+        Ok(())
     }
 
     /// Returns the full name that a new table would get, or `None` if the name is taken.

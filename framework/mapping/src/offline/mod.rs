@@ -33,6 +33,7 @@ use crate::map::table_state::TableObstacle;
 pub use crate::replica::source::UNDECIDED_DELETES;
 use crate::route::topic::TableRoute;
 pub use crate::sink::ddl_plan::{read_ddl_plan, read_named_tables};
+pub use crate::sink::read_once::read_each_table_once;
 use crate::statement::Statement;
 use crate::table::column::Table;
 

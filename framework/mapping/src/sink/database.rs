@@ -100,6 +100,17 @@ pub trait Database: Send + Sync + 'static {
         Ok(None)
     }
 
+    /// Does to a transaction and its store what [`Self::read`] does to them, for a table that another
+    /// transaction has read.
+    #[doc(hidden)]
+    async fn adapt_to_table(
+        _tx: &mut Self::Tx,
+        _table: &Self::Table,
+        _keys: &TableMappingSection,
+    ) -> Result<(), SinkError> {
+        Ok(())
+    }
+
     /// Returns the full name that a new table would have in the catalog. Returns `None` if the name is taken
     /// or cannot be used for a table.
     async fn vacancy(tx: &mut Self::Tx, name: &TableName) -> Result<Option<TableName>, SinkError>;

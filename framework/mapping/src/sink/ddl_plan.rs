@@ -8,6 +8,7 @@ use oncesink_engine::internal::members::{CREATED_MAX, NamedTable};
 use oncesink_engine::{Failure, SinkError};
 
 use super::members::{concerns_one_table, name_of};
+use super::read_once::read_definition;
 use crate::config::template::TableName;
 use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfig};
 use crate::ddl::needed::{DdlPlan, PlannedTables, table_name};
@@ -32,7 +33,7 @@ pub async fn read_ddl_plan<D: Database>(
             {
                 plan.vacancies.insert(name, full_name);
             } else {
-                read_table::<D>(&mut plan, tx, name, &heading, &section).await?;
+                read_table::<D>(&mut plan, tx, name, &heading, topic, &section).await?;
             }
         }
     }
@@ -64,7 +65,7 @@ pub async fn read_named_tables<D: Database>(
             continue;
         }
 
-        match read_table::<D>(plan, tx, name_of(named), heading, section).await {
+        match read_table::<D>(plan, tx, name_of(named), heading, &first.topic, section).await {
             // The records that name the table report its problem.
             Err(SinkError::Failed(failure)) if concerns_one_table(&failure) => {
                 D::roll_back_to_savepoint(tx).await?
@@ -80,11 +81,12 @@ async fn read_table<D: Database>(
     tx: &mut D::Tx,
     name: TableName,
     heading: &str,
+    topic: &str,
     section: &TableMappingSection,
 ) -> Result<(), SinkError> {
     if !plan.tables.contains_key(&name) {
-        let table = D::read(tx, &name, heading, section).await?;
-        plan.tables.insert(name.clone(), Arc::new(table));
+        let table = read_definition::<D>(tx, &name, heading, topic, section).await?;
+        plan.tables.insert(name.clone(), table);
     }
 
     if section.is_copy() && D::holds_rows(tx, plan.tables[&name].downcast()).await? {

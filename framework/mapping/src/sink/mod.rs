@@ -22,6 +22,7 @@ mod members;
 mod missing_rows;
 mod open;
 mod outcome;
+pub(crate) mod read_once;
 pub(crate) mod read_tables;
 mod reopen;
 mod runs;

@@ -147,7 +147,7 @@ impl<D: Database, C> TableSink<D, C> {
             Arc::new(parameters)
         } else {
             let table = section.table(topic).map_err(wrong)?;
-            let table = self.tables.get(tx, (name.to_owned(), table), &section, before).await?;
+            let table = self.tables.get(tx, (name.to_owned(), table), topic, &section, before).await?;
             if section.is_copy() && section.adds_columns {
                 section.has_rows = D::holds_rows(tx, &table).await?;
             }

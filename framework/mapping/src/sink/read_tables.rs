@@ -12,6 +12,7 @@ use oncesink_engine::SinkError;
 use crate::config::TableMappingSection;
 use crate::config::template::TableName;
 use crate::sink::Database;
+use crate::sink::read_once::read_definition;
 use crate::table::column::Table;
 
 /// Table definitions, keyed by the name of a section and the table name that the section gives.
@@ -32,6 +33,7 @@ impl<D: Database> TableCache<D> {
         &mut self,
         tx: &mut D::Tx,
         names: (String, TableName),
+        topic: &str,
         section: &TableMappingSection,
         before: Option<&Self>,
     ) -> Result<Arc<D::Table>, SinkError> {
@@ -41,9 +43,8 @@ impl<D: Database> TableCache<D> {
         let table = match before.and_then(|before| before.by_names.get(&names)) {
             Some(kept) => Arc::clone(kept),
             None => {
-                let read = D::read(tx, &names.1, &names.0, section).await?;
+                let read = read_definition::<D>(tx, &names.1, &names.0, topic, section).await?;
                 self.same(&read).unwrap_or_else(|| {
-                    let read = Arc::new(read);
                     self.fresh.push(Arc::clone(&read));
                     read
                 })
