@@ -26,6 +26,8 @@ pub(crate) mod status;
 pub(crate) mod test;
 pub(crate) mod verify;
 
+use std::sync::Arc;
+
 use oncesink::TopicPartition;
 use oncesink::config::{Config, SinkSection};
 use oncesink::internal::command_hints::migrate_advice;
@@ -51,8 +53,12 @@ impl CommandContext {
         make(&self.config.kafka, sink, &operator_name()).map_err(|failure| sink_error(sink, failure))
     }
 
-    /// Creates the store of a sink.
-    pub(crate) fn store(&self, sink: &SinkSection) -> Result<Box<dyn AnyStore>, CliError> {
+    /// Creates the store of a sink, unless the command holds the sink's inspector, which has one.
+    pub(crate) fn store(&self, sink: &SinkSection) -> Result<Arc<dyn AnyStore>, CliError> {
+        if let Some(store) = self.registry.shared_store(sink) {
+            return Ok(store);
+        }
+
         self.registry
             .connector(sink)?
             .store(sink, &sink.group, &operator_name())

@@ -43,7 +43,7 @@ pub(crate) struct PolledStores(Mutex<HashMap<String, Arc<dyn AnyStore>>>);
 impl PolledStores {
     fn get(&self, context: &CommandContext, sink: &SinkSection) -> Result<Arc<dyn AnyStore>, CliError> {
         let kept = self.locked().get(&sink.name).cloned();
-        kept.map_or_else(|| context.store(sink).map(Arc::from), Ok)
+        kept.map_or_else(|| context.store(sink), Ok)
     }
 
     fn locked(&self) -> MutexGuard<'_, HashMap<String, Arc<dyn AnyStore>>> {

@@ -37,7 +37,7 @@ pub(crate) trait AnyConnector: Send + Sync {
     fn left_open(&self, sink: &SinkSection, environment: &Environment) -> Option<String>;
 
     /// Creates the store for a consumer group in the sink's database. The group need not be the sink's own.
-    fn store(&self, sink: &SinkSection, group: &str, who: &str) -> Result<Box<dyn AnyStore>, Failure>;
+    fn store(&self, sink: &SinkSection, group: &str, who: &str) -> Result<Arc<dyn AnyStore>, Failure>;
 
     /// Creates the store of a sink, and pairs it with the sink's configuration.
     fn erased(&self, sink: &SinkSection, who: &str) -> Result<ErasedSink, Failure>;
@@ -123,11 +123,9 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
         S::left_open(sink.target.url.expose(), environment)
     }
 
-    fn store(&self, sink: &SinkSection, group: &str, who: &str) -> Result<Box<dyn AnyStore>, Failure> {
-        Ok(Box::new(StoreAdapter {
-            store: (self.stores)(sink, group, who)?,
-            has_dedupe: sink.dedupe.is_some(),
-        }))
+    fn store(&self, sink: &SinkSection, group: &str, who: &str) -> Result<Arc<dyn AnyStore>, Failure> {
+        let store = Arc::new((self.stores)(sink, group, who)?);
+        Ok(Arc::new(StoreAdapter { store, has_dedupe: sink.dedupe.is_some() }))
     }
 
     fn erased(&self, sink: &SinkSection, who: &str) -> Result<ErasedSink, Failure> {
@@ -138,7 +136,7 @@ impl<S: OperableStore, K: Sink<S>> AnyConnector for TypedConnector<S, K> {
                 self.config_source(sink),
                 sink.timeout,
             ),
-            session_sharing: Box::new(move || store.session_sharing()),
+            operable: Arc::new(StoreAdapter { store, has_dedupe: sink.dedupe.is_some() }),
         })
     }
 

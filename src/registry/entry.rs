@@ -81,9 +81,11 @@ impl RegistryEntry {
         Self {
             offline: Some(offline),
             table_creator: Some(Box::new(SqlTableCreator::<D::Store>(PhantomData))),
-            table_reader: Some(|sink, topics| Box::pin(tables::read_tables::<D>(sink, topics))),
-            named_table_reader: Some(|sink, plan, named| {
-                Box::pin(tables::read_tables_of_records::<D>(sink, plan, named))
+            table_reader: Some(|inspector, sink, topics| {
+                Box::pin(tables::read_tables::<D>(inspector, sink, topics))
+            }),
+            named_table_reader: Some(|inspector, plan, named| {
+                Box::pin(tables::read_tables_of_records::<D>(inspector, plan, named))
             }),
             field_reader: Some(|sink, survey| Box::pin(tables::read_fields::<D>(sink, survey))),
             verifier: Some(|context, sink, arguments| {

@@ -1,22 +1,19 @@
-//! Opens the sink of any connector in a transaction that is rolled back, and asks it about its targets and
-//! about sample records.
+//! Opens the sink of any connector in a transaction that is rolled back, and asks it about its targets.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::SinkSection;
 use oncesink::internal::attempt::{ErasedConnector, ErasedHandle, ErasedStore, OpenSink};
-use oncesink::internal::members::{AcceptedRows, TableRequest};
 use oncesink::internal::store::events::{TableAccess, TableKeys};
 use oncesink::internal::store::{SessionSharing, StoredSinkName};
-use oncesink::internal::tables::{check_keys, table_diagnostics};
+use oncesink::internal::tables::table_diagnostics;
 use oncesink::plan::Diagnostic;
 use oncesink::store::Store;
-use oncesink::{Failure, Record, SinkError};
+use oncesink::{Failure, SinkError};
 
 use super::connector::AnyConnector;
-use super::members::{membership, request_for_members};
-use super::preview::{SampledRecords, TopicJudgement, TopicPreview, judged, previewed};
+use super::members::request_for_members;
 use super::store::AnyStore;
 
 /// What opening a sink shows about its targets.
@@ -50,12 +47,12 @@ pub(crate) enum Repetition {
 /// The store and the configuration of one sink, without their types.
 pub(crate) struct ErasedSink {
     pub(super) connector: ErasedConnector,
-    /// Asks the store, which learns the answer while the sink is opened.
-    pub(super) session_sharing: Box<dyn Fn() -> SessionSharing + Send + Sync>,
+    /// The connector's store, with its operator commands.
+    pub(super) operable: Arc<dyn AnyStore>,
 }
 
 impl ErasedSink {
-    fn store(&self) -> &ErasedStore {
+    pub(super) fn store(&self) -> &ErasedStore {
         &self.connector.store
     }
 }
@@ -109,7 +106,8 @@ impl dyn AnyConnector + '_ {
         erased.store().rollback(tx).await;
 
         let targets = Vec::from_iter(topics.iter().map(|topic| (Arc::clone(topic), opened.target(topic))));
-        let sharing = if self.is_built_in() { (erased.session_sharing)() } else { SessionSharing::Writer };
+        let sharing =
+            if self.is_built_in() { erased.operable.session_sharing() } else { SessionSharing::Writer };
 
         let is_handler = self.is_handler();
         let does_harm = |topic: &Arc<str>| {
@@ -239,30 +237,6 @@ impl dyn AnyConnector + '_ {
         Ok(tables)
     }
 
-    /// Returns what the sink would write for sample records of a topic, without writing anything.
-    pub(crate) async fn preview(
-        &self,
-        sink: &SinkSection,
-        who: &str,
-        topic: &str,
-        sampled: &SampledRecords<'_>,
-    ) -> Result<TopicPreview, SinkError> {
-        let opened = self.open_for_samples(sink, topic, &sampled.records, who).await?;
-        sink.schemas.answer(&sampled.records, || previewed(&*opened, sink, topic, sampled)).await?
-    }
-
-    /// Returns all problems that the sink would have with each of these records, without writing anything.
-    pub(crate) async fn judge(
-        &self,
-        sink: &SinkSection,
-        who: &str,
-        topic: &str,
-        records: &[Record<'_>],
-    ) -> Result<TopicJudgement, SinkError> {
-        let opened = self.open_for_samples(sink, topic, records, who).await?;
-        sink.schemas.answer(records, || judged(&*opened, sink, topic, records)).await?
-    }
-
     /// Opens the sink for these topics, with the members of its patterns. The caller must roll the
     /// transaction back.
     async fn open(&self, sink: &SinkSection, topics: &[String], who: &str) -> Result<OpenedSink, SinkError> {
@@ -288,34 +262,6 @@ impl dyn AnyConnector + '_ {
         let erased = self.erased(sink, who)?;
         let (tx, opened) = erased.connector.open(topics).await?;
         Ok((erased, tx, opened))
-    }
-
-    /// Opens the sink for some records of one topic, and ends its transaction. Without records, a pattern
-    /// gets its members.
-    async fn open_for_samples(
-        &self,
-        sink: &SinkSection,
-        topic: &str,
-        records: &[Record<'_>],
-        who: &str,
-    ) -> Result<Box<dyn OpenSink>, SinkError> {
-        let (erased, tx, mut opened) = self.open_configured(sink, &[topic.to_owned()], who).await?;
-        erased.store().rollback(tx).await;
-
-        if opened.facts().has_table_pattern(topic) {
-            let request = TableRequest {
-                named: sink.schemas.answer(records, || opened.facts().named_tables(records)).await?,
-                opens_members: records.is_empty(),
-                membership: membership(erased.store()).await?,
-                accepted_rows: AcceptedRows::of(sink.into_rows, sink.start, sink.start_group.as_deref()),
-                ..TableRequest::default()
-            };
-            opened = erased.connector.open_named(&*opened, &request).await?;
-        }
-
-        // A changed key affects which records are bad. The startup checks report a failure of this call.
-        let _ = check_keys(erased.store(), opened.facts(), &BTreeSet::from([topic.to_owned()])).await;
-        Ok(opened)
     }
 }
 

@@ -8,6 +8,8 @@ use oncesink::internal::tables::{RecordedKeys, target_tables};
 use oncesink::store::Store;
 use oncesink::{Failure, OperableStore, Sink};
 
+use super::inspection::ErasedSink;
+
 /// Reads what the sink has recorded about its tables, which is nothing before `migrate` has run.
 pub(super) async fn membership(store: &impl Store) -> Result<Membership, Failure> {
     let Some(tables) = store.tables() else { return Ok(Membership::default()) };
@@ -22,15 +24,14 @@ pub(super) async fn membership(store: &impl Store) -> Result<Membership, Failure
 
 /// Returns the tables that the sink has recorded, and those to which a partition has written since its last
 /// reset.
-pub(super) async fn used_tables<S: OperableStore>(
-    store: &S,
-    group: &str,
-) -> Result<BTreeSet<String>, Failure> {
+pub(super) async fn used_tables(erased: &ErasedSink, group: &str) -> Result<BTreeSet<String>, Failure> {
+    let store = erased.store();
+
     // The check of oncesink's own tables reports what is wrong with them.
     if store.verify().await.is_err_and(|failure| failure.class == oncesink::Class::Fatal) {
         return Ok(BTreeSet::new());
     }
-    let rows = store.status(group).await.map_err(|error| Failure::fatal(error.to_string()))?;
+    let rows = erased.operable.status(group).await.map_err(|error| Failure::fatal(error.to_string()))?;
 
     let written = rows.iter().filter(|row| row.record_timestamp.is_some());
     let targets = written.filter_map(|row| StoredSinkName::parse(row.sink.as_deref()?));

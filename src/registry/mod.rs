@@ -4,6 +4,7 @@
 mod connector;
 mod entry;
 mod inspection;
+mod inspector;
 pub(crate) mod members;
 mod preview;
 mod relay;
@@ -13,11 +14,14 @@ mod tables;
 mod tests;
 mod validate;
 
+use std::sync::{Mutex, Weak};
+
 use oncesink::config::{Config, SinkKind, SinkSection};
 
 use self::connector::AnyConnector;
 pub(crate) use self::entry::RegistryEntry;
 pub(crate) use self::inspection::{InspectedTargets, Repetition};
+use self::inspector::SinkInspector;
 pub(crate) use self::preview::{RecordOutcome, SampledRecords, TopicJudgement, TopicPreview};
 pub(crate) use self::relay::AnyRelay;
 use self::relay::RelaySupport;
@@ -29,6 +33,8 @@ use crate::exit::CliError;
 #[derive(Default)]
 pub(crate) struct ConnectorRegistry {
     entries: Vec<RegistryEntry>,
+    /// The last result of [`Self::inspector`].
+    inspector: Mutex<Weak<SinkInspector>>,
 }
 
 impl ConnectorRegistry {

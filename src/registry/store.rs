@@ -10,7 +10,9 @@ use oncesink::internal::id_paths::{self, StoredIdsAction};
 use oncesink::internal::kafka::Monitor;
 use oncesink::internal::store::controls::OperatorControls;
 use oncesink::internal::store::events::TableAccess;
-use oncesink::internal::store::{ResetGuards, StoreCheckWithCause, StoredIdentity, record_overrides};
+use oncesink::internal::store::{
+    ResetGuards, SessionSharing, StoreCheckWithCause, StoredIdentity, record_overrides,
+};
 use oncesink::letters::DeadLetterStore;
 use oncesink::store::operator_rules::{
     CommandError, OffsetMeaning, OffsetMove, ResetRequest, StatusRow, StoreCheckReport,
@@ -27,6 +29,8 @@ pub(crate) trait AnyStore: Send + Sync {
         Ok(self.preflight_with_cause().await?.0)
     }
     async fn advice(&self) -> Result<TargetCheck, Failure>;
+    /// The store learns this while the sink is opened.
+    fn session_sharing(&self) -> SessionSharing;
     async fn check_dead_letters(&self, targets: &[TableAccess]) -> Result<TargetCheck, Failure>;
     async fn migrate(&self, adopt: Option<OffsetMeaning>) -> Result<Vec<String>, CommandError>;
     async fn migration_text(&self) -> Result<String, CommandError>;
@@ -75,14 +79,14 @@ pub(crate) trait AnyStore: Send + Sync {
 
 /// Implements [`AnyStore`] for a store.
 pub(super) struct StoreAdapter<S> {
-    pub(super) store: S,
+    pub(super) store: Arc<S>,
     /// Whether the store's sink has the `dedupe` option.
     pub(super) has_dedupe: bool,
 }
 
 impl<S: OperableStore> StoreAdapter<S> {
     fn seen_ids(&self) -> Result<Option<Box<dyn SeenIds<S::Tx> + '_>>, Failure> {
-        self.has_dedupe.then(|| inbox::of(&self.store)).transpose()
+        self.has_dedupe.then(|| inbox::of(&*self.store)).transpose()
     }
 }
 
@@ -99,6 +103,10 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
 
     async fn advice(&self) -> Result<TargetCheck, Failure> {
         self.store.advice().await
+    }
+
+    fn session_sharing(&self) -> SessionSharing {
+        self.store.session_sharing()
     }
 
     async fn check_dead_letters(&self, targets: &[TableAccess]) -> Result<TargetCheck, Failure> {
@@ -128,7 +136,7 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
     }
 
     async fn group_identities(&self) -> Result<Vec<StoredIdentity>, Failure> {
-        oncesink::internal::store::group_identities(&self.store).await
+        oncesink::internal::store::group_identities(&*self.store).await
     }
 
     async fn override_offsets(
@@ -136,7 +144,7 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
         identity: &Identity,
         offsets: &BTreeMap<TopicPartition, i64>,
     ) -> Result<(), Failure> {
-        record_overrides(&self.store, identity, offsets).await
+        record_overrides(&*self.store, identity, offsets).await
     }
 
     fn controls(&self) -> Option<Box<dyn OperatorControls + '_>> {
@@ -144,11 +152,11 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
     }
 
     fn tables(&self) -> Result<Box<dyn Tables + '_>, Failure> {
-        tables::of(&self.store)
+        tables::of(&*self.store)
     }
 
     async fn may_have_ids_from(&self, topic: &TopicIdentity) -> Result<bool, Failure> {
-        match inbox::of(&self.store)?.paths() {
+        match inbox::of(&*self.store)?.paths() {
             Some(ids) => ids.may_have_ids_from(topic).await,
             None => Ok(true),
         }
@@ -162,7 +170,7 @@ impl<S: OperableStore> AnyStore for StoreAdapter<S> {
         stored: StoredIdsAction,
         reason: &str,
     ) -> Result<u64, CommandError> {
-        id_paths::change_paths(&self.store, monitor, group, dedupe, stored, reason).await
+        id_paths::change_paths(&*self.store, monitor, group, dedupe, stored, reason).await
     }
 
     fn letters(&self) -> Result<Box<dyn DeadLetterStore + '_>, CommandError> {

@@ -11,53 +11,57 @@ use oncesink::internal::offline::{
 use oncesink::internal::verify::{RowVisitor, VerifiableDatabase};
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::store::Store;
-use oncesink::{Failure, OperableStore, Record, SinkError, Statements};
+use oncesink::{Failure, OperableStore, Record, SinkError};
 
 use super::ConnectorRegistry;
+use super::inspector::SinkInspector;
 use super::members::{membership, used_tables};
 use crate::commands::init::create::TableCreator;
 use crate::exit::CliError;
 
 type PlanResult = Result<Box<dyn DdlPlan>, SinkError>;
 
-pub(super) type TableReader = for<'s> fn(&'s SinkSection, &'s [Arc<str>]) -> LocalBoxFuture<'s, PlanResult>;
+pub(super) type TableReader =
+    for<'s> fn(&'s SinkInspector, &'s SinkSection, &'s [Arc<str>]) -> LocalBoxFuture<'s, PlanResult>;
 
 /// Reads the tables of some topics in a transaction that is rolled back.
-pub(super) async fn read_tables<D>(sink: &SinkSection, topics: &[Arc<str>]) -> PlanResult
+pub(super) async fn read_tables<D>(
+    inspector: &SinkInspector,
+    sink: &SinkSection,
+    topics: &[Arc<str>],
+) -> PlanResult
 where
     D: VerifiableDatabase<Store: OperableStore>,
 {
     let config = sink.sink_config().map_err(|error| Failure::configuration(error.to_string()))?;
-    let store = D::Store::of(sink, &sink.group, &crate::commands::operator_name())?;
-    let used_tables = used_tables(&store, &sink.group).await?;
+    let used_tables = used_tables(&inspector.erased, &sink.group).await?;
 
-    let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
-    let plan = read_ddl_plan::<D>(config, topics, used_tables, &mut tx).await;
-    store.rollback(tx).await;
+    let mut tx = inspector.begin().await?;
+    let plan = read_ddl_plan::<D>(config, topics, used_tables, tx.get_mut()).await;
+    inspector.roll_back(tx).await;
     plan
 }
 
 pub(super) type NamedTableReader = for<'s> fn(
-    &'s SinkSection,
+    &'s SinkInspector,
     &'s mut dyn DdlPlan,
     &'s [NamedTable],
 ) -> LocalBoxFuture<'s, Result<(), SinkError>>;
 
 /// Adds the tables that the records of one topic name to a plan.
 pub(super) async fn read_tables_of_records<D>(
-    sink: &SinkSection,
+    inspector: &SinkInspector,
     plan: &mut dyn DdlPlan,
     named: &[NamedTable],
 ) -> Result<(), SinkError>
 where
     D: VerifiableDatabase<Store: OperableStore>,
 {
-    let store = D::Store::of(sink, &sink.group, &crate::commands::operator_name())?;
-    let tables_in_use = membership(&store).await?.in_use.len();
+    let tables_in_use = membership(inspector.erased.store()).await?.in_use.len();
 
-    let mut tx = store.begin(store.connect().await?, Statements::Known).await?;
-    let read = read_named_tables::<D>(plan, named, tables_in_use, &mut tx).await;
-    store.rollback(tx).await;
+    let mut tx = inspector.begin().await?;
+    let read = read_named_tables::<D>(plan, named, tables_in_use, tx.get_mut()).await;
+    inspector.roll_back(tx).await;
     read
 }
 
@@ -92,7 +96,8 @@ impl ConnectorRegistry {
 
     /// Reads the tables of some topics. Returns `None` unless the sink is a bundled sink for SQL tables.
     pub(crate) async fn ddl_plan(&self, sink: &SinkSection, topics: &[Arc<str>]) -> Option<PlanResult> {
-        Some(self.sink_entry(sink)?.table_reader?(sink, topics).await)
+        let reader = self.sink_entry(sink)?.table_reader?;
+        Some(async { reader(&*self.inspector(sink)?, sink, topics).await }.await)
     }
 
     /// Adds the tables that some records of a topic name to the result of [`Self::ddl_plan`].
@@ -105,7 +110,7 @@ impl ConnectorRegistry {
     ) -> Result<(), SinkError> {
         let named = sink.schemas.answer(records, || plan.named_tables(topic, records)).await?;
         match self.sink_entry(sink).and_then(|entry| entry.named_table_reader) {
-            Some(reader) if !named.is_empty() => reader(sink, plan, &named).await,
+            Some(reader) if !named.is_empty() => reader(&*self.inspector(sink)?, plan, &named).await,
             _ => Ok(()),
         }
     }

@@ -24,6 +24,7 @@ use std::sync::Arc;
 use oncesink::config::SinkSection;
 use oncesink::internal::config::warnings_about_copies;
 use oncesink::internal::manual::RECOVERING_OFFSETS;
+use oncesink::internal::offline::read_each_table_once;
 use oncesink::store::operator_rules::{CommandError, StatusRow};
 use oncesink::{Failure, StartupCheckReport, command_hints};
 
@@ -79,7 +80,7 @@ async fn check_all(context: &CommandContext, promoted: &[String]) -> Result<Chec
             report.checks.extend(relay_report.checks);
             report.guarantees.extend(relay_report.guarantees);
         } else {
-            check_sink(context, sink, &mut report).await?;
+            read_each_table_once(check_sink(context, sink, &mut report)).await?;
         }
     }
 

@@ -51,6 +51,8 @@ impl DatabaseCheck<'_> {
     /// Adds the findings to the report. Returns the guarantee that the sink can give, if it has topics and
     /// its tables and offsets are usable.
     pub(super) async fn run(&self, report: &mut CheckReport) -> Result<Option<String>, CliError> {
+        // All steps use its store and its session. If there is none, `connect` reports the reason.
+        let _inspector = self.context.registry.inspector(self.sink);
         let store = match self.connect().await {
             Ok(store) => store,
             Err(problem) => {

@@ -4,6 +4,7 @@
 //! the store applies the guards of each place to the offsets that it has locked.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use oncesink::config::SinkSection;
 use oncesink::internal::kafka::Monitor;
@@ -38,7 +39,7 @@ pub(super) struct ResetPlan<'c> {
     context: &'c CommandContext,
     arguments: &'c ResetArgs,
     sink: &'c SinkSection,
-    store: Box<dyn AnyStore>,
+    store: Arc<dyn AnyStore>,
     cluster_id: String,
     target: ResetPosition,
     resets: Vec<PlannedReset>,

@@ -15,7 +15,7 @@ use oncesink::{BadRecord, Part, Reason, Record, SinkError, TopicPartition};
 use serde_json::value::RawValue;
 
 use super::{cluster, duplicates};
-use crate::commands::{CommandContext, operator_name};
+use crate::commands::CommandContext;
 use crate::exit::CliError;
 use crate::output::counted;
 use crate::registry::{SampledRecords, TopicJudgement, TopicPreview};
@@ -489,9 +489,8 @@ pub(crate) async fn previewed(
     records: Vec<Record<'_>>,
 ) -> Result<(usize, TopicPreview), SinkError> {
     let sampled = SampledRecords { fields: fields(&records), records };
-    let kind = context.registry.connector(sink).map_err(|failed| oncesink::Failure::fatal(failed.message))?;
-    let previewed =
-        kind.preview(sink, &operator_name(), topic, &sampled).await.map_err(|error| of_sink(sink, error))?;
+    let preview = async { context.registry.inspector(sink)?.preview(sink, topic, &sampled).await };
+    let previewed = preview.await.map_err(|error| of_sink(sink, error))?;
     Ok((sampled.fields.len(), previewed))
 }
 
@@ -502,8 +501,8 @@ pub(crate) async fn judged(
     topic: &str,
     records: &[Record<'_>],
 ) -> Result<TopicJudgement, SinkError> {
-    let kind = context.registry.connector(sink).map_err(|failed| oncesink::Failure::fatal(failed.message))?;
-    kind.judge(sink, &operator_name(), topic, records).await.map_err(|error| of_sink(sink, error))
+    let judge = async { context.registry.inspector(sink)?.judge(sink, topic, records).await };
+    judge.await.map_err(|error| of_sink(sink, error))
 }
 
 fn of_sink(sink: &SinkSection, error: SinkError) -> SinkError {

@@ -22,6 +22,7 @@ mod init_payloads;
 mod installing;
 mod kafka_properties;
 mod known_harm;
+mod many_tables;
 mod moving;
 mod next_day;
 mod next_records;

@@ -15,6 +15,7 @@ pub async fn inject(proxy: &Proxy, point: Point, action: Action) -> Result<(), S
         Action::CutBefore | Action::CutAfter => proxy.seen().cuts,
         Action::StallBefore | Action::StallMidway | Action::StallAfter => proxy.seen().stalls,
         Action::Hold | Action::HoldAlive | Action::Delay(_) => proxy.seen().held,
+        Action::Count => proxy.seen().counted,
         Action::ReplaceText(..) => panic!("the proxy does not count {action:?}"),
     };
 

@@ -45,6 +45,8 @@ pub enum Action {
     /// Replaces a text in the message with another of the same length, to imitate a server that does not know
     /// it.
     ReplaceText(&'static str, &'static str),
+    /// Forwards the message, and adds it to [`Seen::counted`].
+    Count,
 }
 
 /// Whether a COMMIT is cut before or after the server applies it.
@@ -75,6 +77,8 @@ pub struct Seen {
     pub stalls: u64,
     /// Messages that are held or delayed now.
     pub held: u64,
+    /// Messages at a point whose action is [`Action::Count`].
+    pub counted: u64,
 }
 
 /// A fault that is armed.

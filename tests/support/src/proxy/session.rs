@@ -237,6 +237,7 @@ impl Requests<'_> {
             }
             Action::HoldAlive => self.hold_alive().await?,
             Action::ReplaceText(..) => {}
+            Action::Count => self.shared.seen().counted += 1,
         }
         Ok(())
     }

@@ -50,7 +50,27 @@ impl ErasedConnector {
     /// # Errors
     /// Returns the failure of the store.
     pub async fn begin(&self) -> Result<ErasedHandle, Failure> {
-        self.store.begin(self.store.connect().await?, self.config.connector.statements).await
+        self.begin_on(self.store.connect().await?).await
+    }
+
+    /// Does the same in the given session.
+    ///
+    /// # Errors
+    /// Returns the failure of the store.
+    pub async fn begin_on(&self, session: ErasedHandle) -> Result<ErasedHandle, Failure> {
+        self.store.begin(session, self.config.connector.statements).await
+    }
+
+    /// Opens the sink in the given transaction, which the caller must roll back.
+    ///
+    /// # Errors
+    /// Returns the error of the configuration or the sink.
+    pub async fn open_in(
+        &self,
+        tx: &mut ErasedHandle,
+        topics: &[String],
+    ) -> Result<Box<dyn OpenSink>, SinkError> {
+        self.config.read()?.open(None, topics, tx).await
     }
 
     /// Opens the sink in a new transaction, which the caller must roll back.

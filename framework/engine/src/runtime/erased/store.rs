@@ -42,7 +42,8 @@ impl ErasedHandle {
         self.value.downcast_ref().unwrap_or_else(|| wrong_connector())
     }
 
-    pub(crate) fn get_mut<T: Any>(&mut self) -> &mut T {
+    /// Returns the session or the transaction itself. `T` must be its type.
+    pub fn get_mut<T: Any>(&mut self) -> &mut T {
         self.value.downcast_mut().unwrap_or_else(|| wrong_connector())
     }
 }
