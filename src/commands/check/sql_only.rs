@@ -25,6 +25,8 @@ pub(super) async fn run(
     let topics = cluster::topics(&cluster::monitor(kafka)?, sink).await;
     let topics = topics.map_err(|error| cluster::kafka_error(kafka, &error))?;
 
+    // All topics use its store and its session. If there is none, the plan reports the reason.
+    let _inspector = context.registry.inspector(sink);
     let Some(plan) = context.registry.ddl_plan(sink, &topics).await else {
         return Err(CliError::configuration(format!(
             "{}: --ddl needs a sink that has table mappings",

@@ -70,7 +70,7 @@ impl ErasedConnector {
         tx: &mut ErasedHandle,
         topics: &[String],
     ) -> Result<Box<dyn OpenSink>, SinkError> {
-        self.config.read()?.open(None, topics, tx).await
+        self.config.read()?.open(EarlierSink::None, topics, tx).await
     }
 
     /// Opens the sink in a new transaction, which the caller must roll back.
