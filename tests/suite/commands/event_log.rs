@@ -122,3 +122,15 @@ async fn pruning_keeps_what_commands_depend_on<P: TestDatabase>() {
     pipeline.cli(&format!("reset {topic} --to latest --reason test")).await.assert_success();
     assert_eq!(pipeline.schema.number("SELECT count(*) FROM kafka_offsets WHERE state = 'paused'").await, 2);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_table_is_an_event_of_its_topic_and_not_of_a_partition() {
+    let mut pipeline = TestPipeline::new("table_event", 2).await;
+    pipeline.sink_lines = "table = { table = 'ev_${value.type}' }".to_owned();
+    pipeline.schema.execute("CREATE TABLE ev_paid (type text)").await;
+    pipeline.kafka.produce(&pipeline.topic, [Record::to(1).value(r#"{"type":"paid"}"#)]).await;
+    pipeline.run_until_end().await;
+
+    let events = pipeline.cli("events --kind table_used").await.assert_success();
+    assert!(events.contains(&format!(" {} ", pipeline.topic)) && !events.contains("/0"), "{events}");
+}

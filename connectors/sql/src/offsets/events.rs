@@ -220,9 +220,16 @@ fn event(row: &ResultRow) -> Result<StoredEvent, Failure> {
     let mut event = StoredEvent::default();
     (event.id, event.at_ms, event.who, event.group) = (row.int(0)?, row.int(1)?, row.text(2)?, row.text(3)?);
     event.topic = Some(row.text(4)?).filter(|topic| !topic.is_empty());
-    event.partition = Some(row.small(5)?).filter(|number| *number != ALL_PARTITIONS && event.topic.is_some());
     (event.kind, event.reason) = (row.text(6)?, row.text(9)?);
     (event.old_offset, event.new_offset) = (row.maybe_int(7)?, row.maybe_int(8)?);
+
+    // An event about a table concerns its whole topic, although it is stored with partition 0.
+    let is_about_table = matches!(
+        EventKind::parse(&event.kind),
+        Some(EventKind::TableUsed | EventKind::TableDropped | EventKind::TableFilled)
+    );
+    let has_partition = event.topic.is_some() && !is_about_table;
+    event.partition = Some(row.small(5)?).filter(|number| has_partition && *number != ALL_PARTITIONS);
     Ok(event)
 }
 
