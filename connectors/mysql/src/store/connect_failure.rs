@@ -12,6 +12,8 @@ use crate::error_numbers::{
 };
 
 pub(super) const CHECK_ADDRESS: &str = "Check host and port in the target's url";
+const SERVER_IS_UNREACHABLE: &str =
+    "The server may be down. Check host and port in the target's url if it has never answered";
 
 /// Converts a connection error to a failure that includes the fix. A TLS problem or an unusable file is
 /// fatal, because retrying cannot fix it.
@@ -111,7 +113,7 @@ fn fix(number: Option<u16>, unreachable: bool, options: &MySqlConnectOptions) ->
         Some(ER_USER_IS_BLOCKED | MARIADB_ER_ACCOUNT_HAS_BEEN_LOCKED) => {
             "Unlock it: ALTER USER .. ACCOUNT UNLOCK"
         }
-        None if unreachable => CHECK_ADDRESS,
+        None if unreachable => SERVER_IS_UNREACHABLE,
         _ => return None,
     };
     Some(fix)

@@ -29,6 +29,8 @@ const UNSUPPORTED_PASSWORD: &str = "the database driver cannot log in with this 
     printable ASCII characters. If you change this role's password instead, its other clients need the new one";
 
 pub(super) const CHECK_ADDRESS: &str = "Check host and port in the target's url";
+const SERVER_IS_UNREACHABLE: &str =
+    "The server may be down. Check host and port in the target's url if it has never answered";
 
 /// Converts a connection error to a failure that includes the fix. A TLS problem or an unusable file is
 /// fatal, because retrying cannot fix it.
@@ -80,7 +82,7 @@ pub(super) async fn connect_failure(error: ConnectError, options: &PgConnectOpti
             "Remove the setting from the url's options, or GRANT SET ON PARAMETER .. TO the role"
         }
         Some("42501") => "GRANT CONNECT ON DATABASE .. TO the role",
-        None if unreachable => CHECK_ADDRESS,
+        None if unreachable => SERVER_IS_UNREACHABLE,
         _ => return failure,
     };
     failure.message = format!("{}. {fix}", failure.message);
