@@ -40,6 +40,11 @@ const ASSETS: [(&str, &str, &str); 3] = [
     ("/assets/icon.svg", "image/svg+xml", include_str!("page/icon.svg")),
 ];
 
+/// The header with the milliseconds since the snapshot of a page was published.
+const SNAPSHOT_AGE: &str = "snapshot-age-ms";
+/// A page without a warning is stale once the next snapshot is overdue by this time.
+const OVERDUE_MS: u64 = 3000;
+
 /// What the page shows for a value that is not known.
 const UNKNOWN: &str = "–";
 
@@ -90,7 +95,9 @@ pub(crate) fn routes(latest_snapshot: Arc<LatestSnapshot>) -> Router {
 async fn html(State(page): State<Arc<StatusPageState>>) -> Response {
     match page.latest_snapshot.current().await {
         Some(snapshot) => {
-            respond(StatusCode::OK, HTML, page.html.get(snapshot, |snapshot| render(Some(snapshot))).await)
+            let age = [(SNAPSHOT_AGE, page.latest_snapshot.age().as_millis().to_string())];
+            let body = page.html.get(snapshot, |snapshot| render(Some(snapshot))).await;
+            (age, respond(StatusCode::OK, HTML, body)).into_response()
         }
         None => respond(StatusCode::SERVICE_UNAVAILABLE, HTML, render(None).map(Bytes::from)),
     }
@@ -154,12 +161,22 @@ fn values(snapshot: &StatusSnapshot) -> minijinja::Value {
         .all(|connection| connection.up || connection.side == ConnectionKind::Kafka);
     context! {
         status => Serde(snapshot),
-        stale_after_ms => snapshot.stale_after_ms,
+        stale_after_ms => stale_after_ms(snapshot),
         is_complete => is_complete,
         extent => extent(snapshot),
         lag_chart => Serde(SvgChart::new(history, now, lag)),
         rate_chart => Serde(SvgChart::new(history, now, |point| point.records_per_second)),
         sink_extras => Serde(sink_extras),
+    }
+}
+
+/// Returns for how long the page may show a snapshot. A warning stays longer, because the outage that it reports
+/// can delay every snapshot by a timeout.
+fn stale_after_ms(snapshot: &StatusSnapshot) -> u64 {
+    if snapshot.level < Severity::Warning {
+        snapshot.interval_ms + OVERDUE_MS
+    } else {
+        snapshot.stale_after_ms
     }
 }
 
@@ -244,6 +261,14 @@ mod tests {
         assert!(page.matches("&lt;img src=x").count() >= 6, "{page}");
         assert!(!page.contains("<img src=x") && !page.contains("'go()'"), "{page}");
         assert!(page.find("id=\"problems\"").unwrap() < page.find("id=\"totals\"").unwrap());
+    }
+
+    #[test]
+    fn only_a_page_with_a_warning_outlasts_an_overdue_snapshot() {
+        for (level, limit) in [(Severity::Ok, 8000), (Severity::Notice, 8000), (Severity::Warning, 600_000)] {
+            let page = render(Some(&StatusSnapshot { level, ..troubled("s") })).unwrap();
+            assert!(page.contains(&format!("data-stale-after=\"{limit}\"")), "{level:?}");
+        }
     }
 
     #[test]

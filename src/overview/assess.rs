@@ -12,12 +12,13 @@ use oncesink::{TopicPartition, Topics};
 
 use super::brokers::ClusterView;
 use super::databases::StoredGroupState;
-use super::history::{self, LagHistory, LagReading};
+use super::history::{LagHistory, LagReading};
 use super::problems;
 use super::snapshot::{
     ConnectionStatus, DeadLetterCount, GroupKind, HistoryPoint, LagAndThroughput, LagTrend, OperatorEvent,
     OutboxStatus, PartitionStatus, Severity, SinkStatus, StatusSnapshot,
 };
+use super::trend;
 use crate::diagnosis::pauses::TopicOrSinkPause;
 use crate::diagnosis::{
     PartitionDiagnosis, PartitionFacts, PartitionState, diagnose, is_transaction_overdue,
@@ -117,6 +118,7 @@ impl SnapshotBuilder {
         let mut all_problems = problems::of_connections(&seen.connections);
         for (sink, stored) in sinks.iter_mut().zip(&seen.groups) {
             add_trend(sink, &self.history);
+            rank_partitions(sink);
             let found =
                 problems::of_sink(sink, stored, seen.cluster.as_ref(), seen.stalls.get(&stored.group));
             sink.level = found.iter().map(|problem| problem.level).fold(sink.level, Severity::max);
@@ -231,10 +233,7 @@ fn sink(
         };
         partition_status(stored, cluster, clock, &facts, used_by)
     };
-    let mut partitions: Vec<PartitionStatus> = positions.filter_map(assess).collect();
-    partitions.sort_by_cached_key(|partition| {
-        Reverse((partition.worst_level(), partition.is_behind, partition.lag_records))
-    });
+    let partitions: Vec<PartitionStatus> = positions.filter_map(assess).collect();
 
     let outbox = outbox_status(stored);
     let flow = lag_of_sink(stored.kind, outbox.as_ref(), &partitions);
@@ -383,7 +382,8 @@ fn partition_status(
     }
 
     let has_open_transaction = ends.is_some_and(|ends| ends.last_stable < ends.high_watermark);
-    let has_nothing_to_read = unread.is_none() || next == Some(NextRecord::Nothing);
+    // The last stable offset is read separately, so it can be ahead of the high watermark.
+    let has_nothing_to_read = unread.is_none() || next == Some(NextRecord::Nothing) || found.lag == Some(0);
     let waited = if !has_nothing_to_read {
         record_age(next, clock.now_ms)
     } else if has_open_transaction && found.lag > Some(0) {
@@ -414,7 +414,7 @@ fn partition_status(
         high_watermark_offset: found.high_watermark,
         lag_records: found.lag,
         lag_seconds,
-        is_behind: found.lag.is_some_and(|lag| history::is_behind(lag, lag_seconds)),
+        is_behind: false,
         owner: shown_owner(stored.kind, facts, members, used_by),
         owner_epoch: row.map(|row| row.epoch),
         updated_at_ms: row.map(|row| row.updated_at).filter(|at| *at > 0 || used_by == SnapshotUse::Command),
@@ -523,7 +523,7 @@ fn add_trend(sink: &mut SinkStatus, history: &LagHistory) {
     let points = history.points(&sink.group, reading(sink).partitions);
     let flow = &mut sink.flow;
     flow.records_per_second = points.last().and_then(|point| point.records_per_second);
-    (flow.trend, flow.catch_up_seconds) = history::trend(&points, flow.lag_seconds);
+    (flow.trend, flow.catch_up_seconds) = trend::of(&points, flow.lag_seconds);
     flow.history = points;
     let holds_records = |partition: &PartitionStatus| {
         let lag = if sink.kind == GroupKind::Relay { flow.lag_records } else { partition.lag_records };
@@ -539,6 +539,20 @@ fn add_trend(sink: &mut SinkStatus, history: &LagHistory) {
     if sink.partitions.iter().any(holds_records) {
         (flow.trend, flow.catch_up_seconds) = (LagTrend::NotMoving, None);
     }
+}
+
+/// Marks the partitions that are behind, which depends on the throughput, and puts the worst first. The others
+/// stay in the order of their names, because their lags change all the time.
+fn rank_partitions(sink: &mut SinkStatus) {
+    let rate = sink.flow.records_per_second;
+    for partition in &mut sink.partitions {
+        partition.is_behind =
+            partition.lag_records.is_some_and(|lag| trend::is_behind(lag, partition.lag_seconds, rate));
+    }
+
+    sink.partitions.sort_by_cached_key(|partition| {
+        Reverse((partition.worst_level(), partition.lag_records.filter(|_| partition.is_behind)))
+    });
 }
 
 fn total(sinks: &[SinkStatus]) -> LagAndThroughput {

@@ -15,7 +15,7 @@ const WATCHED_FOR: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
 pub(crate) struct LatestSnapshot {
-    /// The snapshot, and when it expires.
+    /// The snapshot, and when it was published.
     latest: watch::Sender<Option<(Arc<StatusSnapshot>, Instant)>>,
     requested_at: Mutex<Option<Instant>>,
     requested: Notify,
@@ -27,15 +27,22 @@ impl LatestSnapshot {
         *self.requested_at.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
         self.requested.notify_one();
         let mut receiver = self.latest.subscribe();
-        let current =
-            receiver.wait_for(|latest| latest.as_ref().is_some_and(|(_, end)| Instant::now() < *end));
+        let current = receiver.wait_for(|latest| {
+            latest.as_ref().is_some_and(|(snapshot, published)| {
+                published.elapsed() < Duration::from_millis(snapshot.stale_after_ms)
+            })
+        });
         let latest = tokio::time::timeout(WAIT, current).await.ok()?.ok()?;
         latest.as_ref().map(|(snapshot, _)| Arc::clone(snapshot))
     }
 
+    /// Returns the time since the latest snapshot was published.
+    pub(crate) fn age(&self) -> Duration {
+        self.latest.borrow().as_ref().map_or(Duration::ZERO, |(_, published)| published.elapsed())
+    }
+
     pub(super) fn publish(&self, snapshot: StatusSnapshot) {
-        let expires = Instant::now() + Duration::from_millis(snapshot.stale_after_ms);
-        self.latest.send_replace(Some((Arc::new(snapshot), expires)));
+        self.latest.send_replace(Some((Arc::new(snapshot), Instant::now())));
     }
 
     /// Makes requests wait for the next snapshot.

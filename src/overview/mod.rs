@@ -17,6 +17,7 @@ mod latest_snapshot;
 pub(crate) mod once;
 mod problems;
 pub(crate) mod snapshot;
+mod trend;
 pub(crate) mod wording;
 
 pub(crate) use self::collector::{MonitorScope, SnapshotCollector};

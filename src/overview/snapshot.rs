@@ -168,7 +168,8 @@ pub(crate) struct SinkStatus {
     /// The fields without a column that first occurred in the last seven days, the oldest first.
     #[serde(default)]
     pub(crate) new_fields: Vec<RecentField>,
-    /// The most severe come first, and among those the ones that are furthest behind.
+    /// The most severe come first, and among those the ones that are furthest behind. The others are in the
+    /// order of their names.
     pub(crate) partitions: Vec<PartitionStatus>,
 }
 

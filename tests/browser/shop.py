@@ -32,10 +32,15 @@ def eventually(look: Callable[[], T], is_reached: Callable[[T], object]) -> T:
 
 
 class Proxy:
-    """Forwards TCP connections to the database while `is_up` is true, and closes them otherwise."""
+    """Forwards TCP connections to the database while `is_up` is true, and closes them otherwise.
+
+    While `is_moving` is cleared, the connections stay open but carry nothing, like those of a frozen server.
+    """
 
     def __init__(self, server: tuple[str, int], cleanup: ExitStack) -> None:
         self.is_up = True
+        self.is_moving = threading.Event()
+        self.is_moving.set()
         self.server = server
         self.listener = cleanup.enter_context(socket.create_server(("127.0.0.1", 0)))
         threading.Thread(target=self.accept, daemon=True).start()
@@ -60,6 +65,7 @@ class Proxy:
                     source, destination = key.data
                     if not (data := source.recv(1 << 16)):
                         return
+                    self.is_moving.wait()
                     destination.sendall(data)
 
 
@@ -85,6 +91,7 @@ class Shop:
         cleanup.callback(server.execute, "DROP DATABASE webshop WITH (FORCE)")
         self.database = cleanup.enter_context(psycopg.connect(url._replace(path="webshop").geturl(), autocommit=True))
         self.proxy = Proxy((url.hostname or "localhost", url.port or 5432), cleanup)
+        cleanup.callback(self.proxy.is_moving.set)
         login, port = url.netloc.rpartition("@")[0], self.proxy.listener.getsockname()[1]
         target = f'{{ kind = "postgres", url = "postgres://{login}@localhost:{port}/webshop" }}'
 
@@ -114,9 +121,11 @@ class Shop:
         address = re.compile(r"health at (http://[\d.:]+)")
         return process, address.findall(eventually(log.read_text, address.search))[0] + "/"
 
-    def send(self, name: str, partition: int, *values: str) -> None:
+    def send(self, name: str, partition: int, *values: str, age: float = 0) -> None:
+        """Sends records whose timestamps are `age` seconds old."""
+        timestamp = int((time.time() - age) * 1000)
         for value in values:
-            self.producer.produce(f"shop.{name}", value.encode(), partition=partition)
+            self.producer.produce(f"shop.{name}", value.encode(), partition=partition, timestamp=timestamp)
         assert self.producer.flush(PATIENCE) == 0
 
     def fill(self, name: str, count: int) -> None:
@@ -126,6 +135,21 @@ class Shop:
             self.producer.produce(f"shop.{name}", value, partition=number % self.partitions[name])
         self.produced += count
         assert self.producer.flush(PATIENCE) == 0
+
+    def every(self, seconds: float, action: Callable[[], object]) -> None:
+        """Runs an action now and then at this interval, until the test ends."""
+        has_ended = threading.Event()
+
+        def repeat() -> None:
+            due = time.monotonic()
+            while not has_ended.wait(due - time.monotonic()):
+                action()
+                due += seconds
+
+        thread = threading.Thread(target=repeat)
+        thread.start()
+        self.cleanup.callback(thread.join)
+        self.cleanup.callback(has_ended.set)
 
     def slow_down(self, name: str, seconds: float = 0.5) -> None:
         """Makes each batch for this table take this long."""

@@ -1,6 +1,7 @@
 """The status page in a browser. The page is opened once, so every change must arrive by itself."""
 
 import os
+import random
 import re
 import signal
 import time
@@ -47,6 +48,14 @@ class StatusPage(unittest.TestCase):
             return len(seen)
 
         eventually(look, lambda snapshots: snapshots > count)
+
+    def watch(self, selector: str, updates: int) -> set[str]:
+        """Returns the texts that appear during this number of updates."""
+        texts = set()
+        for _ in range(updates):
+            self.wait_for_updates(1)
+            texts.add(self.browser.text(selector))
+        return texts
 
     def tab_to(self, selector: str) -> None:
         for _ in range(30):
@@ -163,6 +172,32 @@ class StatusPage(unittest.TestCase):
         self.browser.press("x")
         self.shows("#filter-result", "No partition matches. 5 are hidden.")
 
+    def test_a_selected_command_stays_while_its_partition_needs_it(self) -> None:
+        shop = Shop(self.cleanup, {"orders": 5})
+        _, url = shop.start("run")
+        self.browser.open(url)
+        shop.send("orders", 4, CONTENT)
+        selected = "oncesink resume orders shop.orders/4 --dead-letter"
+        self.shows("#problems", selected)
+        self.browser.evaluate(
+            "(code => (code.nextElementSibling.focus(), getSelection().selectAllChildren(code)))"
+            "([...document.querySelectorAll('.fix code')].find(code => code.textContent === arguments[0]))",
+            selected,
+        )
+
+        for count, partition in enumerate((2, 0), start=2):
+            shop.send("orders", partition, CONTENT)
+            self.shows("h1", f"{count} partitions are stopped")
+            self.wait_for_updates(1)
+            self.assertIn("oncesink resume orders shop.orders --dead-letter", self.browser.text(".fix code"))
+            self.assertEqual(self.browser.evaluate("getSelection().toString()"), selected)
+            focused = "document.activeElement.previousElementSibling.textContent"
+            self.assertEqual(self.browser.evaluate(focused), selected)
+
+        shop.command(*selected.split()[1:])
+        self.shows("h1", "2 partitions are stopped")
+        self.assertNotIn("shop.orders/4", self.browser.text(".fix code"))
+
     def test_a_pause_does_not_hide_a_stopped_partition(self) -> None:
         shop = Shop(self.cleanup, {"orders": 3})
         _, url = shop.start("run")
@@ -250,6 +285,56 @@ class StatusPage(unittest.TestCase):
             self.assertEqual(self.browser.text("h1"), "The current state is unknown")
             self.assertNotIn("Up to date", self.browser.text("main"))
             process.send_signal(signal.SIGCONT)
+
+    def test_a_database_that_hangs_gets_no_all_clear_and_is_unavailable_only_later(self) -> None:
+        shop = Shop(self.cleanup, {"orders": 1})
+        _, url = shop.start("run")
+        self.browser.open(url)
+        self.shows("h1", "Everything is flowing")
+
+        for is_short in (True, False):
+            self.wait_for_updates(1)
+            shop.proxy.is_moving.clear()
+            began = time.monotonic()
+            self.shows("h1", "The current state is unknown")
+
+            print(f"the all-clear was dropped after {time.monotonic() - began:.1f} s")
+            self.assertNotRegex(self.browser.text("main"), "Up to date|connected|unavailable")
+            self.shows("#stale", "The database or Kafka is slow to answer.")
+            if is_short:
+                shop.proxy.is_moving.set()
+                headline = eventually(lambda: self.browser.text("h1"), lambda text: "unknown" not in text)
+                self.assertEqual((headline, self.browser.text("#stale")), ("Everything is flowing", ""))
+
+        # Each further snapshot waits for a timeout, which must not hide the outage again.
+        self.shows("h1", "The database is unavailable")
+        last = self.browser.evaluate("document.querySelector('main').dataset.collected")
+        state = "[document.querySelector('main').dataset.collected, document.querySelector('h1').textContent]"
+        outage = [last, "The database is unavailable"]
+        self.assertEqual(eventually(lambda: self.browser.evaluate(state), lambda now: now != outage)[1], outage[1])
+
+    def test_bursts_that_the_sink_cannot_keep_up_with_get_one_verdict(self) -> None:
+        shop = Shop(self.cleanup, {"orders": 1})
+        shop.slow_down("orders", seconds=2.5)
+        shop.fill("orders", 3_000)
+        _, url = shop.start("run")
+        self.browser.open(url)
+        shop.every(25, lambda: shop.fill("orders", 6_000))
+
+        self.shows("h1", "The lag is not falling")
+        self.assertEqual(self.watch("#catch-up", updates=28), {"Not at this rate"})
+
+    def test_a_replay_of_old_records_is_not_behind_and_its_rows_keep_their_order(self) -> None:
+        shop = Shop(self.cleanup, {"orders": 6})
+        _, url = shop.start("run")
+        shop.every(0.02, lambda: shop.send("orders", random.randrange(6), '{"id": 1}', age=3600))
+        self.browser.open(url)
+        self.shows("tbody", "running")
+        self.wait_for_updates(2)
+        self.shows("h1", "Everything is flowing")
+
+        rows = "\n".join(f"shop.orders/{partition}\nrunning" for partition in range(6))
+        self.assertEqual(self.watch("tbody th, tbody .state", updates=6), {rows})
 
     def test_the_monitor_with_a_thousand_partitions(self) -> None:
         shop = Shop(self.cleanup, {"clicks": 1000})

@@ -8,10 +8,16 @@ const REQUEST_TIMEOUT_MS = 15000;
 const HEARTBEAT_INTERVAL_MS = 1000;
 const HEARTBEAT_TIMEOUT_MS = 3000;
 const NO_ANSWER = "The process does not answer.";
+// The page is fetched this long after the next snapshot is due, and within these limits.
+const REFRESH_MARGIN_MS = 300;
+const REFRESH_MIN_MS = 1000;
+const REFRESH_MAX_MS = 5000;
 
 const main = document.querySelector("main");
-// When the last new snapshot arrived. The server's clock is not used, because it may differ from ours.
-let receivedAt = Date.now();
+// When the snapshot on the page was published. The server's clock is not used, because it may differ from ours.
+let publishedAt = Date.now();
+// Whether the verdicts on the page have been replaced, because they were stale.
+let areVerdictsWithdrawn = false;
 let failure = null;
 let isAlive = true;
 let timer = null;
@@ -91,6 +97,27 @@ function bookmark(node) {
   };
 }
 
+// When further partitions get the same problem, one command for all of them replaces the one that the reader is
+// copying. That command is added to the next page, for as long as its partitions still have the problem.
+function keepCommand(node, next) {
+  const fix = node?.parentElement?.closest(".fix[data-partitions]");
+  if (!fix) return;
+
+  const fixes = Array.from(next.querySelectorAll(".fix"));
+  if (fixes.some((other) => keyOf(other) === keyOf(fix))) return;
+
+  // A command for a whole topic may now reach partitions that have another problem.
+  const partitions = fix.dataset.partitions.split(" ");
+  const isAmong = (words) => partitions.every((partition) => words.includes(partition));
+  if (!isAmong(keyOf(fix).split(" "))) return;
+
+  const wider = fixes.find(({ dataset }) => {
+    const others = dataset.purpose === fix.dataset.purpose ? dataset.partitions.split(" ") : [];
+    return others.length > partitions.length && isAmong(others);
+  });
+  wider?.before(fix.cloneNode(true));
+}
+
 // Applies an update. The browser drops the focus and the selection of a node that moves, so they are
 // restored.
 function update(next) {
@@ -99,6 +126,7 @@ function update(next) {
   const selected = selection.isCollapsed ? "" : selection.toString();
   const marks = [document.activeElement, selection.anchorNode, selection.focusNode].map(bookmark);
 
+  keepCommand(selected ? selection.anchorNode : document.activeElement, next);
   patch(main, next);
   applyFilter();
 
@@ -141,10 +169,10 @@ function setText(element, text) {
   if (element.textContent !== text) element.textContent = text;
 }
 
-const isStale = () => !isAlive || failure !== null || Date.now() - receivedAt > Number(main.dataset.staleAfter);
+const isStale = () => !isAlive || failure !== null || Date.now() - publishedAt > Number(main.dataset.staleAfter);
 
 function showFreshness() {
-  const age = Date.now() - receivedAt;
+  const age = Date.now() - publishedAt;
   const isLive = !isStale() && age <= Number(main.dataset.interval) + 5000;
   const seconds = Math.round(age / 1000);
   const ago = seconds < 120 ? `${seconds} s ago` : `${Math.round(seconds / 60)} min ago`;
@@ -156,13 +184,12 @@ function showFreshness() {
   banner.hidden = !isStale();
   if (!isStale()) return;
 
-  const time = new Date(receivedAt).toLocaleTimeString();
+  const time = new Date(publishedAt).toLocaleTimeString();
   setText(banner, `This data is stale. It was last updated at ${time}. ${isAlive ? (failure ?? "") : NO_ANSWER}`);
   // A background tab does not ask, so its old data says nothing about the process.
   document.title = document.hidden ? "oncesink" : "Stale · oncesink";
-  // The next update restores what the old data says.
   if (main.dataset.collected === "0") return;
-  main.dataset.collected = "stale";
+  areVerdictsWithdrawn = true;
   setText(main.querySelector("h1"), "The current state is unknown");
   for (const verdict of main.querySelectorAll(".catch-up")) setText(verdict, "–");
 }
@@ -176,6 +203,25 @@ async function heartbeat() {
   setTimeout(heartbeat, HEARTBEAT_INTERVAL_MS);
 }
 
+// Shows a page that has been fetched, unless it has nothing new. Its snapshot was published at the given time.
+function show(page, time) {
+  const next = page.querySelector("main");
+  const isNew = next.dataset.collected !== main.dataset.collected;
+  publishedAt = isNew ? time : Math.min(publishedAt, time);
+
+  const isOverdue = Date.now() - publishedAt > Number(next.dataset.staleAfter);
+  failure = isOverdue ? "The database or Kafka is slow to answer." : null;
+  if (!isNew && (!areVerdictsWithdrawn || isStale())) return;
+
+  if (page.title !== document.title) {
+    setText(document.getElementById("announcement"), next.querySelector("h1").textContent);
+  }
+  document.title = page.title;
+  setText(document.querySelector(".process"), page.querySelector(".process").textContent);
+  update(next);
+  areVerdictsWithdrawn = false;
+}
+
 async function refresh() {
   clearTimeout(timer);
   // A background tab causes no load.
@@ -183,24 +229,18 @@ async function refresh() {
   isFetching = true;
   try {
     const response = await fetch(location.href, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+    const time = Date.now() - Number(response.headers.get("snapshot-age-ms"));
     const page = new DOMParser().parseFromString(await response.text(), "text/html");
-    const next = page.querySelector("main[data-collected]");
-    failure = response.ok && next ? null : "The process has no current data.";
-    if (failure === null && next.dataset.collected !== main.dataset.collected) {
-      if (page.title !== document.title) {
-        setText(document.getElementById("announcement"), next.querySelector("h1").textContent);
-      }
-      document.title = page.title;
-      setText(document.querySelector(".process"), page.querySelector(".process").textContent);
-      update(next);
-      receivedAt = Date.now();
-    }
+    if (response.ok && page.querySelector("main[data-collected]")) show(page, time);
+    else failure = "The process has no current data.";
   } catch {
     failure = NO_ANSWER;
   }
   isFetching = false;
   showFreshness();
-  timer = setTimeout(refresh, Math.min(Number(main.dataset.interval), 5000));
+
+  const untilDue = publishedAt + Number(main.dataset.interval) + REFRESH_MARGIN_MS - Date.now();
+  timer = setTimeout(refresh, Math.min(Math.max(untilDue, REFRESH_MIN_MS), REFRESH_MAX_MS));
 }
 
 async function copy(button) {
@@ -232,4 +272,4 @@ document.addEventListener("visibilitychange", refresh);
 showFreshness();
 setInterval(showFreshness, 1000);
 setTimeout(heartbeat, HEARTBEAT_INTERVAL_MS);
-timer = setTimeout(refresh, 1000);
+timer = setTimeout(refresh, REFRESH_MIN_MS);

@@ -123,6 +123,33 @@ fn a_stopped_partition_comes_first_with_its_command() {
     assert_eq!(snapshot.flow.trend, LagTrend::NotMoving);
 }
 
+/// Returns the partitions in their order, each with whether it is behind. The sink has written 120 records in two
+/// seconds, and all records are an hour old.
+fn ranking(lags: &[i64]) -> Vec<(i32, bool)> {
+    const HOUR_MS: i64 = 3_600_000;
+    let (mut assessor, count) = (assessor(), lags.len() as i32);
+    let mut earlier = observation("s", count, 10, HOUR_MS);
+    rows(&mut earlier)[0].offset -= 120;
+    assessor.assess(earlier);
+
+    let mut seen = observation("s", count, 10, HOUR_MS + 2000);
+    for (partition, lag) in (0..).zip(lags) {
+        let ends = seen.cluster.as_mut().unwrap().ends.get_mut(&place(partition)).unwrap().as_mut().unwrap();
+        (ends.high_watermark, ends.last_stable) = (10 + lag, 11 + lag);
+    }
+
+    let partitions = assessor.assess(seen).sinks.remove(0).partitions;
+    let without_lag = partitions.iter().filter(|partition| partition.lag_records == Some(0));
+    assert!(without_lag.map(|partition| partition.lag_seconds).eq([Some(0.0)]));
+    partitions.iter().map(|partition| (partition.partition, partition.is_behind)).collect()
+}
+
+#[test]
+fn old_records_in_flight_are_not_behind_and_do_not_change_the_order() {
+    assert_eq!(ranking(&[1, 0, 3, 2]), [(0, false), (1, false), (2, false), (3, false)]);
+    assert_eq!(ranking(&[0, 400, 3, 2000]), [(3, true), (1, true), (0, false), (2, false)]);
+}
+
 #[test]
 fn a_thousand_partitions_without_a_process_are_one_problem() {
     let mut seen = observation("s", 1000, 15, 0);
