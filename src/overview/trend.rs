@@ -84,6 +84,7 @@ fn backlog(points: &[HistoryPoint], lag: i64) -> Vec<Reading> {
 
 /// Follows a backlog from its beginning, and returns the last direction that it has shown.
 fn direction(readings: &[Reading]) -> Option<Direction> {
+    let is_falling = |direction| matches!(direction, Some(Direction::Falling(_)));
     let mut direction = None;
     // The floors from before a steady movement or a turn would only show the direction before it.
     let mut first_comparable = 0;
@@ -92,11 +93,10 @@ fn direction(readings: &[Reading]) -> Option<Direction> {
         let window = window(&readings[..=last]);
         let steady = steady_fall(window).or_else(|| steady_rise(window));
         let shown = steady
-            .or_else(|| compare_floors(&readings[first_comparable..=last]))
+            .or_else(|| compare_floors(&readings[first_comparable..=last], is_falling(direction)))
             .or(direction)
             .or_else(|| fall_from_peak(window));
 
-        let is_falling = |direction| matches!(direction, Some(Direction::Falling(_)));
         if steady.is_some() || is_falling(shown) != is_falling(direction) {
             first_comparable = last;
         }
@@ -133,19 +133,20 @@ fn steady_fall(window: &[Reading]) -> Option<Direction> {
     (is_steady && last.at_ms - first.at_ms >= FALLING_MS).then(|| falling(first, last))
 }
 
-/// Finds a lag whose floor has not fallen from any third of the window to the next. One burst cannot cause
-/// that.
+/// Finds a lag that has never fallen, or whose floor has risen from each third of the window to the next. One
+/// burst cannot cause that.
 fn steady_rise(window: &[Reading]) -> Option<Direction> {
     let (first, last) = (window.first()?, window.last()?);
     let third = |nth: usize| Some(floor(&window[window.len() * nth / 3..window.len() * (nth + 1) / 3])?.lag);
 
-    let is_steady = [third(0)?, third(1)?, third(2)?].is_sorted();
+    let floors = [third(0)?, third(1)?, third(2)?];
+    let is_steady = window.is_sorted_by_key(|reading| reading.lag) || floors.is_sorted_by(|a, b| a < b);
     (is_steady && last.at_ms - first.at_ms >= NOT_FALLING_MS).then_some(Direction::NotFalling)
 }
 
-/// Compares the floor of the last window with that of an earlier one. A fall by no more than the records in
-/// flight shows nothing, because the readings vary that much.
-fn compare_floors(readings: &[Reading]) -> Option<Direction> {
+/// Compares the floor of the last window with that of an earlier one. The readings vary by the records in
+/// flight, so a fall must be larger than that. A smaller one is enough to continue a fall.
+fn compare_floors(readings: &[Reading], was_falling: bool) -> Option<Direction> {
     let (last, recent) = (readings.last()?, window(readings));
     let before = &readings[..readings.len() - recent.len()];
     let before =
@@ -159,10 +160,8 @@ fn compare_floors(readings: &[Reading]) -> Option<Direction> {
     let earlier = &before[..before.partition_point(|reading| reading.at_ms - first.at_ms < WINDOW_MS)];
 
     let (then, now) = (floor(earlier)?, floor(recent)?);
-    if now.lag >= then.lag {
-        return Some(Direction::NotFalling);
-    }
-    ((then.lag - now.lag) as f64 > last.in_flight).then(|| falling(then, now))
+    let margin = if was_falling { last.in_flight / 3.0 } else { last.in_flight };
+    Some(if (then.lag - now.lag) as f64 > margin { falling(then, now) } else { Direction::NotFalling })
 }
 
 /// Gives a new backlog its first direction, leaving out the time during which it arrived.
@@ -260,6 +259,14 @@ mod tests {
             let changes = changes(rate, arriving);
             assert!(matches!(changes[..], [(0, Behind), (..=10, CatchingUp)]), "{rate}, {at}: {changes:?}");
         }
+    }
+
+    #[test]
+    fn a_burst_after_a_long_batch_does_not_interrupt_catching_up() {
+        let mut points = lags(&[9500, 9000, 8500, 8000, 8000, 12_000, 11_500, 11_000]);
+        points.iter_mut().for_each(|point| point.at_ms /= 2);
+
+        assert_eq!(of(&points, None).0, CatchingUp);
     }
 
     #[test]
