@@ -10,7 +10,7 @@ use crate::map::cascades::DECIDE_CASCADES;
 use crate::route::step::{RowAction, RowStep};
 
 impl RowStep<'_, '_> {
-    #[inline]
+    #[inline(always)]
     pub(crate) fn note_lost_cascade(&self) {
         let mapping = self.mapping;
         let Some(has_mysql_source) = &mapping.has_mysql_source else { return };

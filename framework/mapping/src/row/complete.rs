@@ -41,7 +41,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Cuts the excluded fields out of the cells. For a list of field paths, that has happened already.
-    #[inline]
+    #[inline(always)]
     pub(super) fn cut_excluded_fields(&mut self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         mapping.twofold_entries.iter().for_each(|entry| step.note_twofold_exclusion(entry));

@@ -7,7 +7,7 @@ use crate::map::source::ColumnSource;
 use crate::route::step::RowStep;
 
 impl<'b> RowBuilder<'b> {
-    #[inline]
+    #[inline(always)]
     pub(super) fn note_contradicted_guesses(&self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         for &column in &mapping.guessed_columns {

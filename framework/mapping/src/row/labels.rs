@@ -29,7 +29,7 @@ impl RowStep<'_, '_> {
 
 impl<'b> RowBuilder<'b> {
     /// Notes a doubt if the event of a step contradicts the labels of a column that the step uses.
-    #[inline]
+    #[inline(always)]
     pub(super) fn note_moved_labels(&mut self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         if mapping.labelled_columns.is_empty() {

@@ -15,7 +15,7 @@ type Fractions = Vec<(usize, i64)>;
 
 impl<'b> RowBuilder<'b> {
     /// Notes a doubt about each narrowed cell, and sets `has_nanoseconds`.
-    #[inline]
+    #[inline(always)]
     pub(super) fn note_narrowed_cells(&mut self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         self.has_nanoseconds = false;

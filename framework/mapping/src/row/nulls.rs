@@ -108,7 +108,7 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Sets the cells to null whose fields have a placeholder that stands for no value.
-    #[inline]
+    #[inline(always)]
     pub(super) fn clear_placeholders(&mut self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         for (column, is_typed) in &mapping.placeholder_columns {

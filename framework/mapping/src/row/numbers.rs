@@ -12,7 +12,7 @@ use crate::value::{self, Decimal, Value};
 const EXACT_MAX: u64 = 1 << f64::MANTISSA_DIGITS;
 
 impl<'b> RowBuilder<'b> {
-    #[inline]
+    #[inline(always)]
     pub(super) fn note_doubtful_numbers(&self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         for column in &mapping.doubles {

@@ -6,7 +6,7 @@ use super::RowBuilder;
 use crate::route::step::RowStep;
 
 impl<'b> RowBuilder<'b> {
-    #[inline]
+    #[inline(always)]
     pub(super) fn note_filled_search_columns(&self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         for column in &mapping.search_columns {

@@ -8,7 +8,7 @@ use crate::map::time_zone::{ZoneCheck, is_shifted_instant};
 use crate::route::step::{RowAction, RowStep};
 
 impl<'b> RowBuilder<'b> {
-    #[inline]
+    #[inline(always)]
     pub(super) fn note_shifted_times(&self, step: &RowStep<'_, 'b>) {
         let mapping = step.mapping;
         let is_write = step.action == RowAction::Write;

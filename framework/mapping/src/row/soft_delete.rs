@@ -14,7 +14,7 @@ use crate::table::column::AcceptedValueKind;
 
 impl<'b> RowBuilder<'b> {
     /// Replaces the sink's mark with the field of the same name. Notes a doubt if that is unclear.
-    #[inline]
+    #[inline(always)]
     pub(super) fn take_own_delete_mark(&mut self, step: &RowStep<'_, 'b>) {
         let Some((name, field)) = &self.fields.own_delete_mark else { return };
         let (mapping, is_debezium) = (step.mapping, step.mapping.section.is_debezium);
