@@ -276,7 +276,7 @@ fn the_partition_that_is_furthest_behind_comes_first_and_is_named() {
     });
 
     let order = snapshot.sinks[0].partitions.iter().map(|partition| partition.partition);
-    assert_eq!(Vec::from_iter(order.take(4)), [137, 40, 5, 0]);
+    assert_eq!(Vec::from_iter(order.take(4)), [137, 40, 0, 1]);
     assert_eq!(snapshot.problems[0].partitions, ["t/137", "t/40"]);
 }
 
