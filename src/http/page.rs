@@ -170,8 +170,8 @@ fn values(snapshot: &StatusSnapshot) -> minijinja::Value {
     }
 }
 
-/// Returns for how long the page may show a snapshot. A warning stays longer, because the outage that it reports
-/// can delay every snapshot by a timeout.
+/// Returns for how long the page may show a snapshot. A warning stays longer, because the outage that it
+/// reports can delay every snapshot by a timeout.
 fn stale_after_ms(snapshot: &StatusSnapshot) -> u64 {
     if snapshot.level < Severity::Warning {
         snapshot.interval_ms + OVERDUE_MS

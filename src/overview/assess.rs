@@ -541,8 +541,8 @@ fn add_trend(sink: &mut SinkStatus, history: &LagHistory) {
     }
 }
 
-/// Marks the partitions that are behind, which depends on the throughput, and puts the worst first. The others
-/// stay in the order of their names, because their lags change all the time.
+/// Marks the partitions that are behind, which depends on the throughput, and puts the worst first. The
+/// others stay in the order of their names, because their lags change all the time.
 fn rank_partitions(sink: &mut SinkStatus) {
     let rate = sink.flow.records_per_second;
     for partition in &mut sink.partitions {

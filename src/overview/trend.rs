@@ -184,8 +184,9 @@ mod tests {
         (0..).zip(lags).map(point).collect()
     }
 
-    /// Watches a sink that commits `rate` records a second for five minutes, with a reading every two seconds.
-    /// `arriving` returns the records of a second. Returns each new trend with the second at which it appears.
+    /// Watches a sink that commits `rate` records a second for five minutes, with a reading every two
+    /// seconds. `arriving` returns the records of a second. Returns each new trend with the second at which
+    /// it appears.
     fn changes(rate: i64, arriving: impl Fn(i64) -> i64) -> Vec<(i64, LagTrend)> {
         let (mut lag, mut points, mut changes) = (0, Vec::new(), Vec::new());
         for second in 0..300 {

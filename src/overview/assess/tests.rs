@@ -123,8 +123,8 @@ fn a_stopped_partition_comes_first_with_its_command() {
     assert_eq!(snapshot.flow.trend, LagTrend::NotMoving);
 }
 
-/// Returns the partitions in their order, each with whether it is behind. The sink has written 120 records in two
-/// seconds, and all records are an hour old.
+/// Returns the partitions in their order, each with whether it is behind. The sink has written 120 records in
+/// two seconds, and all records are an hour old.
 fn ranking(lags: &[i64]) -> Vec<(i32, bool)> {
     const HOUR_MS: i64 = 3_600_000;
     let (mut assessor, count) = (assessor(), lags.len() as i32);

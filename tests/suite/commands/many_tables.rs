@@ -26,7 +26,8 @@ struct Cost {
     peak_connections: u64,
 }
 
-/// Creates topics whose names begin with that of the pipeline. Each has a record, and a table of its own name.
+/// Creates topics whose names begin with that of the pipeline. Each has a record, and a table of its own
+/// name.
 async fn add_topics<P: TestDatabase>(pipeline: &TestPipeline<P>, count: usize) -> Vec<String> {
     let topics = Vec::from_iter((0..count).map(|nth| format!("{}_{nth}", pipeline.topic)));
     pipeline.kafka.create_topics(&topics.iter().map(|topic| (topic.clone(), 1)).collect(), &[]).await;

@@ -1,5 +1,5 @@
-//! Many sinks start together. A broker serves one request of a connection at a time, so they must not queue up
-//! on the connection that they share.
+//! Many sinks start together. A broker serves one request of a connection at a time, so they must not queue
+//! up on the connection that they share.
 
 use std::time::Duration;
 
