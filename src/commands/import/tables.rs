@@ -273,14 +273,29 @@ impl TableNamingRules<'_> {
         template += &self.text(rest);
 
         match template.split('.').collect::<Vec<_>>()[..] {
-            [_] | [_, _] => Ok(template),
+            [_] | [_, _] => Ok(with_source_fields(template)),
             // The first of three parts names the database, which can only be that of the connection.
-            [_, schema, table] if self.is_postgres => Ok(format!("{schema}.{table}")),
+            [_, schema, table] if self.is_postgres => Ok(with_source_fields(format!("{schema}.{table}"))),
             _ => {
                 Err("results in a table name with too many dots; it must be table or schema.table".to_owned())
             }
         }
     }
+}
+
+/// Replaces the parts of the topic that stand for Debezium's `${source...}` with the fields of the event,
+/// which are also right if several source tables share a topic. A name without fixed text cannot have such
+/// fields.
+fn with_source_fields(template: String) -> String {
+    const FIELDS: [(&str, &str); 2] =
+        [("${topic[-2]", "${value.source.schema"), ("${topic[-1]", "${value.source.table")];
+
+    let is_placeholder =
+        |piece: &str| piece.is_empty() || FIELDS.iter().any(|(part, _)| piece.starts_with(part));
+    if template.split(['.', '}']).all(is_placeholder) {
+        return template;
+    }
+    FIELDS.iter().fold(template, |template, (part, field)| template.replace(part, field))
 }
 
 fn entry(router: &RegexRouter) -> Value {

@@ -433,6 +433,7 @@ fn each_sink_s_rules_for_table_names_hold_for_listed_topics_and_for_patterns() {
         ("", "", "shop.public.Boats", None, "shop_public_boats"),
         ("", "connection.url=jdbc:mysql://u@db/shop", "shop.Boats", None, "shop_Boats"),
         ("", "collection.name.format=db.${source.schema}.${source.table}", "shop.x.A.B", Some("a"), "b"),
+        ("", "collection.name.format=Copy_${source.table}", "shop", None, "copy_${value.source.table|lower}"),
         ("", &route("shop(.*)", "X.$1"), "shop-A.b", None, "x_-a_b"),
         ("", &route(".*[.](.*)", "$1"), "shop.a.b", None, "b"),
         ("", &route("other(.*)", "$1"), "shop.a", None, "shop_a"),
