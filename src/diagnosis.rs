@@ -18,7 +18,7 @@ use oncesink::internal::store::halts::{
     ACCEPT_GAPS, HARMLESS_START, HaltKind, IF_RENAMED, NeededReset, SKIP_EXPIRED, WRITE_OVERTAKEN,
 };
 use oncesink::internal::store::pauses::{PauseScope, PausedRowReason, Pauses};
-use oncesink::internal::store::{StoredState, waits_at_record};
+use oncesink::internal::store::{StoredState, missing_table_of, waits_at_record};
 use oncesink::store::operator_rules::{LockedRow, StatusRow};
 use oncesink::{TopicPartition, Topics, command_hints};
 use serde::{Deserialize, Serialize};
@@ -124,6 +124,19 @@ impl<'f> PartitionFacts<'f> {
         let options = format!("--expect {} {REASON}", row.offset);
         let skip = self.advice("To skip the bad record", "skip", self.place, &options);
         SuggestedCommand { cost: Some("which loses it".to_owned()), ..skip }
+    }
+
+    fn skip_valid_record(&self, row: &StatusRow) -> SuggestedCommand {
+        SuggestedCommand {
+            purpose: format!("To skip the record at which {} waits", self.place),
+            ..self.skip(row)
+        }
+    }
+
+    fn create_table(&self) -> SuggestedCommand {
+        let command =
+            command_hints::command(format!("check --ddl {}", self.sink.unwrap_or_default()).trim_end());
+        SuggestedCommand::new("To see how to create the table", command)
     }
 
     fn reset(&self, needed: NeededReset, row: &StatusRow) -> SuggestedCommand {
@@ -482,11 +495,14 @@ fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnos
             let waits = |row: &&StatusRow| {
                 waits_at_record(&LockedRow { offset: row.offset, state: row.state.clone() }, reason)
             };
-            diagnosis.set(
-                PartitionState::Blocked,
-                reason,
-                facts.row.filter(waits).map(|row| facts.skip(row)),
-            );
+            let row = facts.row.filter(waits);
+            match row.and_then(|row| Some((row, missing_table_of(row.offset, reason?)?))) {
+                Some((row, message)) => {
+                    diagnosis.set(PartitionState::Blocked, Some(message), Some(facts.create_table()));
+                    diagnosis.alternatives.push(facts.skip_valid_record(row));
+                }
+                None => diagnosis.set(PartitionState::Blocked, reason, row.map(|row| facts.skip(row))),
+            }
         }
         (Some(group), _) if group.is_rebalancing => {
             let reason = "the consumer group is waiting for its members to join. A member that was killed \

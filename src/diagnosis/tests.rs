@@ -122,6 +122,16 @@ fn each_kind_of_halt_gets_the_command_that_ends_it() {
 }
 
 #[test]
+fn a_missing_table_is_to_be_created_and_its_reason_has_no_offset() {
+    let row = row(7, "blocked", "waiting at offset 7: missing_table: table t does not exist");
+    let diagnosis = diagnosed(&row, "one", Some(&group(&[0])));
+
+    assert_eq!(command(&diagnosis), "check --ddl s");
+    assert_eq!(diagnosis.reason.as_deref(), Some("table t does not exist"));
+    assert!(diagnosis.alternatives[0].command.contains("skip s t/0 --expect 7"));
+}
+
+#[test]
 fn a_partition_that_was_paused_with_its_topic_is_resumed_with_it() {
     let (place, mut pauses) = (place(), Pauses::default());
     pauses.set(&PauseScope::Topic("t".into()), Some("migration".to_owned()));

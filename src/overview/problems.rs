@@ -153,7 +153,12 @@ fn of_states(sink: &SinkStatus, cluster: Option<&ClusterView>) -> Vec<StatusProb
                 sink: None,
                 title,
                 reason: reason.cloned(),
-                partition_fixes: partition_fixes(&affected, &fixes),
+                // The alternative for a missing table is a skip, which is rarely right and is shown only
+                // once.
+                partition_fixes: match state {
+                    PartitionState::Blocked => Vec::new(),
+                    _ => partition_fixes(&affected, &fixes),
+                },
                 fixes_apply_to_all,
                 fixes,
                 is_obstacle: false,

@@ -19,6 +19,9 @@ use super::members::{membership, used_tables};
 use crate::commands::init::create::TableCreator;
 use crate::exit::CliError;
 
+/// A transaction keeps a lock on each table that it has read, and a server has room for only a few thousand.
+const TABLES_PER_SNAPSHOT: usize = 100;
+
 type PlanResult = Result<Box<dyn DdlPlan>, SinkError>;
 
 pub(super) type TableReader =
@@ -74,13 +77,21 @@ where
     D: VerifiableDatabase<Store: OperableStore>,
 {
     let store = D::Store::of(sink, &sink.group, &crate::commands::operator_name())?;
-    let mut tx = D::snapshot(&store).await?;
+    let queries = Vec::from_iter(survey.queries().into_iter().enumerate());
 
-    let query = survey.query();
-    let visit: &mut RowVisitor<'_> = &mut |row| survey.add_row(row);
-    let scanned = D::scan(&mut tx, &query, visit).await;
-    store.rollback(tx).await;
-    scanned
+    for queries in queries.chunks(TABLES_PER_SNAPSHOT) {
+        let (mut tx, mut scanned) = (D::snapshot(&store).await?, Ok(()));
+        for (nth, query) in queries {
+            let visit: &mut RowVisitor<'_> = &mut |row| survey.add_row(*nth, row);
+            scanned = D::scan(&mut tx, query, visit).await;
+            if scanned.is_err() {
+                break;
+            }
+        }
+        store.rollback(tx).await;
+        scanned?;
+    }
+    Ok(())
 }
 
 impl ConnectorRegistry {

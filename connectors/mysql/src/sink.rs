@@ -81,6 +81,29 @@ impl Database for Mysql {
         Ok(catalog::hidden_tables(tx, missing).await?)
     }
 
+    async fn read_template(
+        tx: &mut Tx,
+        name: &TableName,
+        section: &str,
+        keys: &TableMappingSection,
+    ) -> Result<Table, SinkError> {
+        let template = Self::read(tx, name, section, keys).await?;
+        catalog::template::check(tx, &template).map(|()| template)
+    }
+
+    async fn lacks_schema(tx: &mut Tx, table: &TableName) -> Result<bool, SinkError> {
+        Ok(catalog::template::lacks_schema(tx, table).await?)
+    }
+
+    async fn copy_privileges(
+        tx: &mut Tx,
+        _: &Table,
+        schema: &str,
+        keys: &TableMappingSection,
+    ) -> Result<sink::CopyPrivileges, SinkError> {
+        Ok(catalog::template::privileges(tx, schema, RequiredOperations::from_section(keys)).await?)
+    }
+
     async fn requires_primary_key(tx: &mut Tx) -> Result<bool, SinkError> {
         Ok(store::requires_primary_key(tx).await?)
     }

@@ -100,6 +100,29 @@ impl Database for Postgres {
         Ok(catalog::find_tables(tx, names).await?)
     }
 
+    async fn read_template(
+        tx: &mut Tx,
+        name: &TableName,
+        section: &str,
+        options: &TableMappingSection,
+    ) -> Result<Table, SinkError> {
+        catalog::template::check(tx, name).await?;
+        Self::read(tx, name, section, options).await
+    }
+
+    async fn lacks_schema(tx: &mut Tx, table: &TableName) -> Result<bool, SinkError> {
+        Ok(catalog::template::lacks_schema(tx, table).await?)
+    }
+
+    async fn copy_privileges(
+        tx: &mut Tx,
+        template: &Table,
+        schema: &str,
+        _: &TableMappingSection,
+    ) -> Result<sink::CopyPrivileges, SinkError> {
+        Ok(catalog::template::privileges(tx, template, schema).await?)
+    }
+
     async fn set_savepoint(tx: &mut Tx) -> Result<(), SinkError> {
         Ok(sqlx::raw_sql("SAVEPOINT oncesink_tables").execute(tx.sql()).await.map(drop)?)
     }

@@ -125,7 +125,8 @@ pub mod store {
     pub use crate::model::store::cluster_id::is_same_cluster;
     pub use crate::model::store::leader_epochs::{EpochChange, LeaderEpochs};
     pub use crate::model::store::operator_rules::{
-        OffsetsTableProblem, StoreCheckWithCause, is_other_cluster, skipped_record, waits_at_record,
+        OffsetsTableProblem, StoreCheckWithCause, is_other_cluster, missing_table_of, skipped_record,
+        waits_at_record,
     };
     pub use crate::model::store::overrides::record as record_overrides;
     pub use crate::model::store::reset_guards::{ResetGuard, ResetGuards};

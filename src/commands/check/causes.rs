@@ -9,7 +9,7 @@ use std::collections::{BTreeSet, HashMap};
 use oncesink::config::{OnBadRecord, SinkSection};
 use oncesink::internal::offline::DdlPlan;
 use oncesink::internal::sink::RecordJudgement;
-use oncesink::internal::{Decision, Explanation};
+use oncesink::internal::{Decision, Explanation, names};
 use oncesink::{BadRecord, Reason, Record, command_hints};
 
 use super::report::CheckFinding;
@@ -32,6 +32,8 @@ struct CauseKey {
 struct Cause {
     /// The problem of the first record that has this cause. A waiting record is preferred.
     example: BadRecord,
+    /// The tables of those records.
+    tables: BTreeSet<String>,
     records: usize,
     waiting: usize,
     /// Whether a waiting record would stop its partition.
@@ -51,6 +53,10 @@ pub(super) struct TopicCauses {
     field_counts: HashMap<Option<String>, usize>,
     pub(super) records: usize,
     pub(super) bad_records: usize,
+    /// Those of the bad records that are valid, and only lack their table.
+    without_table: usize,
+    /// Whether the records name their tables, so that one new field can be missing from many.
+    has_table_pattern: bool,
     waiting: usize,
     /// Whether any record writes or deletes something.
     pub(super) has_written_record: bool,
@@ -65,7 +71,9 @@ impl TopicCauses {
         records: &[Record<'_>],
         judgements: Vec<RecordJudgement>,
     ) -> Self {
-        let mut found = Self { records: records.len(), ..Self::default() };
+        let has_table_pattern =
+            plan.zip(records.first()).is_some_and(|(plan, record)| plan.has_table_pattern(record.topic()));
+        let mut found = Self { records: records.len(), has_table_pattern, ..Self::default() };
         let next_count = sample.records(usize::MAX).len();
         let mut begun = BTreeSet::new();
 
@@ -96,12 +104,15 @@ impl TopicCauses {
             }
 
             found.bad_records += 1;
+            found.without_table +=
+                usize::from(problems.iter().all(|problem| problem.reason == Reason::MissingTable));
             for problem in problems {
                 let stops = is_waiting && stops_partition(sink, sample, reason, &problem);
                 let has_remedy =
                     problem.decision.is_some() || plan.is_some_and(|plan| plan.removes(&problem));
                 let waiting = usize::from(is_waiting);
                 found.add(Cause {
+                    tables: problem.table.iter().cloned().collect(),
                     example: problem,
                     records: 1,
                     waiting,
@@ -122,6 +133,7 @@ impl TopicCauses {
         if (new.is_next, new.stops, new.waiting > 0) > (cause.is_next, cause.stops, cause.waiting > 0) {
             cause.example = new.example;
         }
+        cause.tables.extend(new.tables);
         cause.records += 1;
         cause.waiting += new.waiting;
         cause.stops |= new.stops;
@@ -130,7 +142,8 @@ impl TopicCauses {
     }
 
     fn key_of(&mut self, bad: &BadRecord) -> CauseKey {
-        let (reason, table) = (bad.reason, bad.table.clone());
+        let reason = bad.reason;
+        let table = bad.table.clone().filter(|_| !(self.has_table_pattern && reason == Reason::UnknownField));
         let answers = bad.decision.map(|_| bad.message.clone());
         // The message of a decision tells the columns apart.
         let column = bad.column.clone().filter(|_| answers.is_none());
@@ -142,6 +155,15 @@ impl TopicCauses {
         let count = self.field_counts.entry(key.table.clone()).or_default();
         *count += 1;
         if *count > FIELDS_MAX { CauseKey { column: None, answers: None, ..key } } else { key }
+    }
+
+    /// Says how many of the records cannot be written, as in `3 of them bad`.
+    pub(super) fn describe_unwritten(&self) -> String {
+        match (self.bad_records - self.without_table, self.without_table) {
+            (bad, 0) => format!("{bad} of them bad"),
+            (0, without_table) => format!("{without_table} of them without a table"),
+            (bad, without_table) => format!("{bad} of them bad and {without_table} without a table"),
+        }
     }
 
     /// Returns whether some cause fails the check.
@@ -196,10 +218,18 @@ impl Cause {
         let cause = self.example.cause();
         let mut text = format!("{count}, {at} {}: {cause}", self.position());
 
-        if self.is_next {
+        if self.tables.len() > 1 {
+            text += &format!(". This concerns the tables {}", names::list(&self.tables));
+        }
+
+        let lacks_table = self.example.reason == Reason::MissingTable;
+        if self.is_next && lacks_table {
+            text += &format!(". {place} waits for that table");
+        } else if self.is_next {
             text += &format!(". {place} cannot continue, because its next record is bad");
         }
-        let may_be_stray = self.waiting == 1 || self.waiting * 2 < all_waiting;
+
+        let may_be_stray = !lacks_table && (self.waiting == 1 || self.waiting * 2 < all_waiting);
         if self.is_next && may_be_stray && !self.has_remedy {
             let skip = format!("skip {} {place} --expect {offset} --reason \"...\"", sink.name);
             text += &format!(

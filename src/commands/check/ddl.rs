@@ -1,5 +1,6 @@
 //! The part of `check` that finds the statements which a sink's tables need for the waiting records.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use oncesink::config::{OnBadRecord, SinkSection};
@@ -48,7 +49,41 @@ impl<'c> DdlCheck<'c> {
         Self { registry, sink, plan, examined_records: 0, has_more_records: false, failures: Vec::new() }
     }
 
-    /// Returns the warnings about columns that the topic's records leave empty.
+    /// Returns the verdict on each template of `create_like`, and the privileges that its copies lack.
+    pub(super) fn template_findings(&self) -> Vec<CheckFinding> {
+        let mut findings = Vec::new();
+        for template in self.plan.templates() {
+            let (name, privileges) = (&template.name, &template.privileges);
+            if let Some(why) = template.refusal() {
+                findings.push(CheckFinding::problem("template", name, why.clone()));
+                continue;
+            }
+
+            let verdict = "missing tables are created as its copies, without its grants".to_owned();
+            findings.push(CheckFinding::new("template", name, Ok(verdict)));
+            findings.extend(privileges.missing.iter().map(|grant| {
+                let message = format!(
+                    "a new copy may lack a privilege. To let the sink create and write it, run: {grant}"
+                );
+                CheckFinding::warning("template", name, message)
+            }));
+            findings.extend(privileges.of_others.iter().map(|statement| {
+                let message = format!(
+                    "another role has privileges on it. To grant those for all that the sink's role creates \
+                     later, including other tables than the copies, run: {statement}"
+                );
+                CheckFinding::new("template", name, Ok(message))
+            }));
+        }
+
+        // Several topics can share a template.
+        let mut shown = BTreeSet::new();
+        findings
+            .retain(|finding| shown.insert((finding.location().to_owned(), finding.message().to_owned())));
+        findings
+    }
+
+    /// Returns the warnings about the columns of the topic's tables.
     pub(super) async fn add_topic(&mut self, topic: &str, sample: &TopicSample) -> Vec<CheckFinding> {
         let warnings = self.examine(topic, sample).await.unwrap_or_else(|why| {
             self.failures.push(format!("{topic} could not be examined: {why}"));
@@ -63,7 +98,7 @@ impl<'c> DdlCheck<'c> {
         added.map_err(|error| error.to_string())?;
 
         let extend = || {
-            let warnings = self.plan.unfilled_column_warnings(topic, &records);
+            let warnings = self.plan.column_warnings(topic, &records);
             self.plan.with_records(topic, &records, sample.has_waiting()).map(|plan| (plan, warnings))
         };
         let (plan, warnings) =

@@ -1,11 +1,11 @@
 //! The part of `check` that lists the fields in a column for unknown fields, and implements `--promote`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use oncesink::config::SinkSection;
-use oncesink::internal::offline::{DdlPlan, FieldSurvey};
+use oncesink::internal::offline::{DdlPlan, FieldSurvey, TemplateColumn};
 use oncesink::{Part, command_hints};
 
 use super::ddl::NeededDdl;
@@ -52,31 +52,67 @@ impl PromotedFields {
 pub(super) async fn check(
     context: &CommandContext,
     sink: &SinkSection,
-    plan: &dyn DdlPlan,
+    plan: &mut dyn DdlPlan,
     topics: &[Arc<str>],
     promoted: &mut PromotedFields,
 ) -> CheckReport {
     let mut report = CheckReport::default();
-    let mut columns = BTreeSet::new();
+    let (mut columns, mut templates) = (BTreeSet::new(), TemplateColumns::default());
     for topic in topics {
         match survey_records(context, sink, plan, topic, &promoted.wanted, &columns).await {
             Ok(surveys) => {
                 for mut survey in surveys.into_iter().filter(|survey| columns.insert(survey.column())) {
                     let read = read_rows(context, sink, &mut *survey, promoted).await;
+                    if read.is_ok() {
+                        templates.add(&*survey, &promoted.wanted);
+                    }
                     describe(sink, &*survey, read, promoted, &mut report);
                 }
             }
             Err(why) => report.checks.push(promoted.problem(topic, why)),
         }
     }
+    report.ddl.extend(templates.ddl(sink));
     report
+}
+
+/// The statements that can add a promoted field to a template, by the template and the field. Several
+/// mappings can share a template, whose column must then suit the values of all of them.
+#[derive(Default)]
+struct TemplateColumns(BTreeMap<(String, String), Vec<String>>);
+
+impl TemplateColumns {
+    fn add(&mut self, survey: &dyn FieldSurvey, fields: &[String]) {
+        for field in fields {
+            let Some(TemplateColumn { template, statements }) = survey.template_column(field) else {
+                continue;
+            };
+            let common = self.0.entry((template, field.clone())).or_insert_with(|| statements.clone());
+            common.retain(|statement| statements.contains(statement));
+        }
+    }
+
+    fn ddl(self, sink: &SinkSection) -> Option<NeededDdl> {
+        let statement = |((template, field), statements): ((String, String), Vec<String>)| {
+            statements.into_iter().next().unwrap_or_else(|| {
+                format!(
+                    "-- No column of {template:?} suits {field:?} in all tables, so new tables collect it.\n"
+                )
+            })
+        };
+        let statements = String::from_iter(self.0.into_iter().map(statement));
+
+        let sql =
+            format!("-- Sink {}. New tables get their columns from the template.\n{statements}", sink.name);
+        (!statements.is_empty()).then(|| NeededDdl { sink: sink.name.clone(), sql })
+    }
 }
 
 /// Begins the surveys for a topic with its oldest and newest records, unless all its columns are `known`.
 async fn survey_records(
     context: &CommandContext,
     sink: &SinkSection,
-    plan: &dyn DdlPlan,
+    plan: &mut dyn DdlPlan,
     topic: &str,
     wanted: &[String],
     known: &BTreeSet<String>,
@@ -91,6 +127,9 @@ async fn survey_records(
         .await
         .map_err(|failed| failed.message)?;
     let records = Vec::from_iter(parts.iter().flatten().flat_map(Part::records));
+
+    let added = context.registry.add_named_tables(sink, plan, topic, &records).await;
+    added.map_err(|error| error.to_string())?;
 
     let begin = || plan.field_surveys(topic, &records, wanted);
     sink.schemas.answer(&records, begin).await.map_err(|failure| failure.to_string())?

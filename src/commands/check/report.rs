@@ -117,6 +117,10 @@ impl CheckFinding {
         message.contains(&self.message)
     }
 
+    pub(super) fn location(&self) -> &str {
+        &self.location
+    }
+
     pub(super) fn message(&self) -> &str {
         &self.message
     }

@@ -39,7 +39,7 @@ pub(super) async fn run(
     let mut promotions = Vec::new();
     if !promoted.is_empty() {
         let mut promoted = PromotedFields::new(promoted);
-        let mut report = fields::check(context, sink, &*ddl.plan, &topics, &mut promoted).await;
+        let mut report = fields::check(context, sink, &mut *ddl.plan, &topics, &mut promoted).await;
         report.checks.extend(promoted.findings());
 
         report.problems_since(0).next().map_or(Ok(()), |problem| Err(failed(problem.message())))?;

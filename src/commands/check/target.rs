@@ -151,8 +151,9 @@ impl DatabaseCheck<'_> {
         let Self { context, sink, .. } = *self;
         let all_topics = [self.topics, self.left_out].concat();
         let mut ddl = DdlCheck::begin(context, sink, &all_topics).await;
-        let fields = match &ddl {
-            Some(ddl) => fields::check(context, sink, &*ddl.plan, writable, &mut report.promoted).await,
+        report.checks.extend(ddl.iter().flat_map(DdlCheck::template_findings));
+        let fields = match &mut ddl {
+            Some(ddl) => fields::check(context, sink, &mut *ddl.plan, writable, &mut report.promoted).await,
             None => CheckReport::default(),
         };
 
@@ -169,7 +170,7 @@ impl DatabaseCheck<'_> {
             };
 
             // The verdict on a bad record depends on whether there is SQL for it.
-            let unfilled_columns = match &mut ddl {
+            let column_warnings = match &mut ddl {
                 Some(ddl) => ddl.add_topic(topic, &sample).await,
                 None => Vec::new(),
             };
@@ -184,7 +185,7 @@ impl DatabaseCheck<'_> {
             } else if !self.left_out.contains(topic) {
                 report.checks.extend(mapping.run_with_planned_tables().await);
             }
-            report.checks.extend(unfilled_columns);
+            report.checks.extend(column_warnings);
         }
 
         if let Some((finding, needed)) = ddl.and_then(DdlCheck::finish) {
@@ -292,7 +293,8 @@ async fn find_renamed_target(
     stored_offsets(context, sink).await.ok()?.into_iter().find_map(|row| {
         let (topic, target) = targets.iter().find(|(topic, _)| *topic == row.place.topic)?;
         let configured = StoredSinkName::new(&sink.name, target);
-        let stored = row.sink.filter(|stored| *stored != configured.to_string())?;
+        let stored =
+            row.sink.filter(|stored| !StoredSinkName::is_continued(stored, &configured.to_string()))?;
         let difference = match StoredSinkName::parse(&stored).and_then(|stored| stored.changes_in(configured))
         {
             Some(changes) => format!("belongs to other tables: this configuration {changes}"),

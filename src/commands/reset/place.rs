@@ -103,7 +103,10 @@ impl PlannedReset {
             });
             let stays_or_advances = row.map_or(is_latest, |row| {
                 // What a process writes to another table is still missing from this one.
-                let is_same_target = row.sink.as_deref().is_none_or(|sink| *sink == *self.topic.target);
+                let is_same_target = row
+                    .sink
+                    .as_deref()
+                    .is_none_or(|sink| StoredSinkName::is_continued(sink, &self.topic.target));
                 row.offset <= *to && !is_other_log && (is_same_target || is_latest)
             });
             let may_do_harm = match self.repetition {

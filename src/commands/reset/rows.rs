@@ -10,6 +10,7 @@ use oncesink::internal::offsets::undo::{
     self, FindRowsByOffset, OffsetKey, ResetOutcome, RowDeletion, TableWithSourceOffsets, TopicRangeReader,
 };
 use oncesink::internal::offsets::{SqlStore, has_rows_at_reused_offsets};
+use oncesink::internal::store::StoredSinkName;
 use oncesink::store::TopicIdentity;
 use oncesink::store::operator_rules::{CommandError, OffsetMove, ResetRequest, StatusRow};
 use oncesink::{Failure, OperableStore, Sink, SinkError, SinkSettings};
@@ -145,7 +146,9 @@ impl<'p> PlannedDeletion<'p> {
         let mut stored = stored.iter().filter(|row| row.place.topic == topic.name);
         let reason = if sink.dedupe.is_some() {
             "the sink has the option dedupe, so it would drop the records as duplicates when it reads them again"
-        } else if stored.any(|row| row.sink.as_deref().is_some_and(|target| *target != *topic.target)) {
+        } else if stored.any(|row| {
+            row.sink.as_deref().is_some_and(|target| !StoredSinkName::is_continued(target, &topic.target))
+        }) {
             "the stored offsets belong to another sink or table, which the command check explains"
         } else {
             return Ok(Self { deleter, sink, traced });

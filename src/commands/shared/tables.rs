@@ -4,6 +4,7 @@
 
 use oncesink::config::SinkSection;
 use oncesink::internal::Explanation;
+use oncesink::internal::manual::REMOVING_A_TENANT;
 use oncesink::plan::ConfiguredTableMappings;
 use oncesink::tables::{Managed, TableAlteration, none_dropped};
 use oncesink::{Part, Record, command_hints};
@@ -202,7 +203,14 @@ pub(crate) async fn forget_dropped(
     tables.note(&gone).await.map_err(|failure| sink_error(sink, failure))?;
 
     let line = |one: &Managed| {
-        let outlook = if one.creates { "will be created again" } else { "now counts as a new table" };
+        let outlook = if one.creates {
+            "will be created again".to_owned()
+        } else {
+            format!(
+                "now counts as a new table. Unless a mapping skips its records, a late one creates it \
+                 again, waits for it or becomes a dead letter. See {REMOVING_A_TENANT}"
+            )
+        };
         format!("{}: table {} was dropped and {outlook}", sink.name, one.table)
     };
     Ok(gone.iter().map(line).collect())

@@ -1,6 +1,6 @@
 //! Lays out a status report as a table, followed by the commands that help.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use oncesink::command_hints;
 use oncesink::internal::names;
@@ -177,20 +177,27 @@ fn dead_letters(lines: &[PartitionStatusLine]) -> Vec<String> {
     notes.collect()
 }
 
-/// Returns a note for each table and outcome of a topic's new fields.
+/// Returns the notes for a topic's new fields. Fields share one if they have the same tables and outcome.
 fn new_fields(line: &PartitionStatusLine) -> Vec<String> {
-    let mut groups = BTreeMap::<_, Vec<String>>::new();
+    let mut tables = HashMap::<_, BTreeSet<&String>>::new();
     for RecentField { new, .. } in &line.new_fields {
-        groups.entry((&new.table, new.outcome)).or_default().push(names::kept_field(&new.field));
+        tables.entry((&new.field, new.outcome.label())).or_default().insert(&new.table);
     }
 
-    let notes = groups.into_iter().map(|((table, outcome), fields)| {
+    let mut groups = BTreeMap::<_, Vec<String>>::new();
+    for RecentField { new, .. } in &line.new_fields {
+        let Some(tables) = tables.remove(&(&new.field, new.outcome.label())) else { continue };
+        groups.entry((tables, new.outcome)).or_default().push(names::kept_field(&new.field));
+    }
+
+    let notes = groups.into_iter().map(|((tables, outcome), fields)| {
         let note = format!(
-            "{}: {} in the last {} days (table {}, {}): {}",
+            "{}: {} in the last {} days ({} {}, {}): {}",
             line.topic,
             counted(fields.len(), "new field"),
             RecentField::DAYS,
-            escaped(table),
+            if tables.len() == 1 { "table" } else { "tables" },
+            escaped(&names::list(&tables)),
             outcome.label(),
             names::list(&fields)
         );

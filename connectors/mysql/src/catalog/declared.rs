@@ -5,7 +5,8 @@ use oncesink_sql::internal::dialect::MYSQL;
 use oncesink_sql::internal::offline::{
     DeclarableTable, DeclaredTable, DeclaredType, OfflineConnector, TableFactory,
 };
-use oncesink_sql::plan::AcceptedValueKind;
+use oncesink_sql::internal::replica::TableObject;
+use oncesink_sql::plan::{AcceptedValueKind, TableName};
 
 use super::{Table, UniqueIndex};
 use crate::types::ColumnType;
@@ -15,6 +16,8 @@ use crate::value::WireType;
 pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;
 
 pub(crate) const TABLE_FACTORY: TableFactory = TableFactory::new::<Table>(&MYSQL);
+
+const UNKNOWN_DATABASE: &str = "<database>";
 
 impl DeclarableTable for Table {
     fn declared(declared: &DeclaredTable) -> Self {
@@ -28,6 +31,16 @@ impl DeclarableTable for Table {
         table.wire_types.extend(more.wire_types);
         table
     }
+
+    fn copied(&self, name: &TableName) -> Option<Self> {
+        let schema = name.schema.clone().unwrap_or_else(|| UNKNOWN_DATABASE.to_owned());
+        let mut table = Self { schema, name: name.table.clone(), ..self.clone() };
+
+        // The privileges on the template say nothing about those on a copy.
+        table.columns.iter_mut().for_each(|column| (column.insertable, column.updatable) = (true, true));
+        table.objects.retain(|object| !matches!(object, TableObject::WastedSequence { .. }));
+        Some(table)
+    }
 }
 
 fn table(declared: &DeclaredTable) -> Table {
@@ -37,7 +50,7 @@ fn table(declared: &DeclaredTable) -> Table {
         has_prefix: false,
     });
     let mut table = Table {
-        schema: declared.schema.clone().unwrap_or_else(|| "<database>".to_owned()),
+        schema: declared.schema.clone().unwrap_or_else(|| UNKNOWN_DATABASE.to_owned()),
         name: declared.name.clone(),
         readable: true,
         unique: unique.collect(),

@@ -20,6 +20,7 @@ mod omissions;
 mod procedures;
 mod read;
 mod stored_code;
+pub(crate) mod template;
 mod time_zone;
 mod triggers;
 pub(crate) mod unique;

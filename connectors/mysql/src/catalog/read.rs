@@ -92,7 +92,7 @@ impl RequiredOperations {
     }
 
     /// Returns the list for a GRANT. The first start needs SELECT in every mode, to look for existing rows.
-    fn privileges(self) -> String {
+    pub(super) fn privileges(self) -> String {
         let privileges =
             [(true, "SELECT"), (self.insert, "INSERT"), (self.update, "UPDATE"), (self.delete, "DELETE")];
         Vec::from_iter(privileges.into_iter().filter(|(needed, _)| *needed).map(|(_, name)| name)).join(", ")
@@ -413,7 +413,7 @@ async fn refuse_unreplicated(tx: &mut Tx, table: &Table, needs: RequiredOperatio
     Err(unfit(table, &what))
 }
 
-fn unfit(table: &Table, what: &str) -> SinkError {
+pub(super) fn unfit(table: &Table, what: &str) -> SinkError {
     Failure::fatal(format!("table {} {what}", plan::Table::display(table))).into()
 }
 

@@ -19,7 +19,9 @@ use super::control_transaction::ControlTransaction;
 use super::names::literal;
 use super::row_size::RowSizeRules;
 use super::tables::{DIALECT, filled, row};
-use crate::error_numbers::{ER_NO_SUCH_TABLE, ER_TABLEACCESS_DENIED_ERROR, ER_TOO_BIG_ROWSIZE};
+use crate::error_numbers::{
+    ER_BAD_DB_ERROR, ER_NO_SUCH_TABLE, ER_TABLEACCESS_DENIED_ERROR, ER_TOO_BIG_ROWSIZE,
+};
 
 /// See [`Dialect::cascading_keys`].
 pub(super) const CASCADING_KEYS: &str =
@@ -120,14 +122,18 @@ impl SqlTransaction for ControlTransaction {
     /// The server checks the privileges for CREATE TABLE when it prepares the statement, but those for ALTER
     /// TABLE only when it runs.
     async fn forbids(&mut self, alteration: &TableAlteration) -> Result<Option<String>, Failure> {
-        match self
-            .sql()
-            .prepare(AssertSqlSafe(alteration.sql.as_str()).into_sql_str())
-            .await
-            .map(drop)
-            .map_err(Failure::from)
-        {
+        let (schema, statement) = alteration.split_schema();
+        // An earlier statement creates the database of a table that is altered.
+        let may_lack_database = schema.is_some() || !alteration.creates;
+
+        let prepared = self.sql().prepare(AssertSqlSafe(statement).into_sql_str()).await;
+        match prepared.map(drop).map_err(Failure::from) {
             Err(failure) if (DIALECT.may_not_create)(&failure) => Ok(Some(failure.message)),
+            Err(failure)
+                if may_lack_database && failure.has_cause(FailureCause::ErrorNumber(ER_BAD_DB_ERROR)) =>
+            {
+                Ok(None)
+            }
             Err(failure) => Err(failure),
             Ok(()) => self.too_wide(alteration).await,
         }
@@ -182,7 +188,7 @@ impl ControlTransaction {
                 Err(error)
                     if matches!(
                         classify::number(&error),
-                        Some(ER_NO_SUCH_TABLE | ER_TABLEACCESS_DENIED_ERROR)
+                        Some(ER_NO_SUCH_TABLE | ER_BAD_DB_ERROR | ER_TABLEACCESS_DENIED_ERROR)
                     ) =>
                 {
                     return Ok(None);

@@ -4,6 +4,8 @@ use oncesink_sql::internal::dialect::POSTGRES;
 use oncesink_sql::internal::offline::{
     DeclarableTable, DeclaredTable, DeclaredType, OfflineConnector, TableFactory,
 };
+use oncesink_sql::internal::replica::TableObject;
+use oncesink_sql::plan::TableName;
 
 use super::Table;
 use crate::types::{
@@ -15,6 +17,8 @@ use crate::value;
 pub const DRY: &dyn OfflineConnector = &TABLE_FACTORY;
 
 pub(crate) const TABLE_FACTORY: TableFactory = TableFactory::new::<Table>(&POSTGRES);
+
+const DEFAULT_SCHEMA: &str = "public";
 
 impl DeclarableTable for Table {
     fn declared(declared: &DeclaredTable) -> Self {
@@ -32,11 +36,23 @@ impl DeclarableTable for Table {
         table.types.extend(more.types);
         table
     }
+
+    fn copied(&self, name: &TableName) -> Option<Self> {
+        let schema = name.schema.clone().unwrap_or_else(|| DEFAULT_SCHEMA.to_owned());
+        let mut table = Self { schema, name: name.table.clone(), ..self.clone() };
+
+        // The role that creates a table owns it.
+        table.columns.iter_mut().for_each(|column| (column.insertable, column.updatable) = (true, true));
+        table.objects.retain(|object| {
+            !matches!(object, TableObject::WastedSequence { .. } | TableObject::UnusableSequence { .. })
+        });
+        Some(table)
+    }
 }
 
 fn table(declared: &DeclaredTable) -> Table {
     let mut table = Table {
-        schema: declared.schema.clone().unwrap_or_else(|| "public".to_owned()),
+        schema: declared.schema.clone().unwrap_or_else(|| DEFAULT_SCHEMA.to_owned()),
         name: declared.name.clone(),
         primary: declared.primary.clone(),
         unique: declared.keys().map(|(_, columns)| columns).collect(),

@@ -23,6 +23,7 @@ mod omission;
 mod read;
 mod requirements;
 mod sequence;
+pub(crate) mod template;
 mod time_zone;
 mod triggers;
 mod types;

@@ -21,6 +21,11 @@ const MAY_NOT_CREATE: &str = "
       FROM (SELECT (parse_ident($1))[1] AS name) s LEFT JOIN pg_catalog.pg_namespace n ON n.nspname::text = s.name
      WHERE n.oid IS NULL OR NOT has_schema_privilege(n.oid, 'CREATE')";
 
+const MAY_NOT_CREATE_SCHEMA: &str = "
+    SELECT format('role %1$I needs GRANT CREATE ON DATABASE %2$I TO %1$I, to create the schema %3$I',
+                  current_user, current_database(), (parse_ident($1))[1])
+     WHERE NOT has_database_privilege(current_database(), 'CREATE')";
+
 /// Finds a type that has the name of the new table, and so conflicts with its row type. Array types do not
 /// count, because the server renames them.
 const TYPE_IN_THE_WAY: &str = "
@@ -112,8 +117,11 @@ impl SqlTransaction for ControlTransaction {
     }
 
     async fn forbids(&mut self, alteration: &TableAlteration) -> Result<Option<String>, Failure> {
-        let questions =
-            if alteration.creates { &[MAY_NOT_CREATE, TYPE_IN_THE_WAY][..] } else { &[MAY_NOT_ADD] };
+        let questions = match alteration.split_schema() {
+            (Some(_), _) => &[MAY_NOT_CREATE_SCHEMA][..],
+            _ if alteration.creates => &[MAY_NOT_CREATE, TYPE_IN_THE_WAY],
+            _ => &[MAY_NOT_ADD],
+        };
         for question in questions {
             let why =
                 unnamed::query_scalar(question).bind(&alteration.quoted).fetch_optional(self.sql()).await?;

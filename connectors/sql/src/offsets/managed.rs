@@ -38,6 +38,11 @@ impl SqlManagedTables<'_> {
 impl Tables for SqlManagedTables<'_> {
     async fn alter(&self, alteration: &TableAlteration) -> Result<(), Failure> {
         let mut transaction = self.0.begin_with_lock_timeout(LOCK_MAX).await?;
+        // `IF NOT EXISTS` does not keep two sessions that create the same schema from colliding.
+        if let (Some(schema), _) = alteration.split_schema() {
+            transaction.lock_name(schema).await?;
+        }
+
         transaction.lock_name(&alteration.table).await?;
         if alteration.creates
             && self.used(&mut *transaction).await?.iter().any(|(_, table)| *table == alteration.table)

@@ -21,7 +21,7 @@ use std::sync::Arc;
 use oncesink_engine::config::SinkSection;
 use oncesink_engine::internal::kafka::{PartitionBounds, TopicState};
 use oncesink_engine::internal::store::events::EventKind;
-use oncesink_engine::internal::store::is_same_cluster;
+use oncesink_engine::internal::store::{StoredSinkName, is_same_cluster};
 use oncesink_engine::internal::verify::TopicRangeReader;
 use oncesink_engine::position::{Interval, StartPolicy, after};
 use oncesink_engine::{Failure, TopicPartition};
@@ -205,7 +205,11 @@ impl SourcePartition {
             Some("Kafka does not have the topic, or one of its partitions")
         } else if history.topic_id.as_ref().is_some_and(|id| *id != topic.id) {
             Some("the topic was deleted and created again")
-        } else if history.sink.as_deref().is_some_and(|sink| sink != sink_and_tables) {
+        } else if history
+            .sink
+            .as_deref()
+            .is_some_and(|sink| !StoredSinkName::is_continued(sink, sink_and_tables))
+        {
             Some("the stored offsets belong to another sink or to other tables")
         } else {
             None

@@ -313,7 +313,26 @@ pub fn of<S: Store>(store: &S) -> Result<Box<dyn Tables + '_>, Failure> {
     })
 }
 
+/// The beginning of the statement that creates a schema, which Postgres and MySQL share.
+const CREATE_SCHEMA: &str = "CREATE SCHEMA IF NOT EXISTS ";
+
 impl TableAlteration {
+    /// Returns the statement that creates a schema, which may precede the one for a table. `schema` is
+    /// quoted.
+    #[doc(hidden)]
+    pub fn schema_statement(schema: &str) -> String {
+        format!("{CREATE_SCHEMA}{schema};\n")
+    }
+
+    /// Returns the quoted name of the schema that the statements create first, and the other statements.
+    #[doc(hidden)]
+    pub fn split_schema(&self) -> (Option<&str>, &str) {
+        match self.sql.strip_prefix(CREATE_SCHEMA).and_then(|rest| rest.split_once(";\n")) {
+            Some((schema, others)) => (Some(schema), others),
+            None => (None, &self.sql),
+        }
+    }
+
     /// Returns the statements on one line, for use in a message.
     pub fn line(&self) -> String {
         self.sql

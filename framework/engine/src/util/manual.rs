@@ -53,6 +53,7 @@ sections! {
     MYSQL_SOURCE: "guides/copying-a-database.md", Heading("A MySQL source");
     FILTERING_CHANGE_EVENTS: "guides/debezium.md", Heading("Filtering change events");
     ROUTING_BY_A_FIELD: "guides/filtering-and-routing.md", Heading("A table for each event type or tenant");
+    REMOVING_A_TENANT: "guides/filtering-and-routing.md", Heading("Removing a tenant");
     CONDITIONS: "guides/filtering-and-routing.md", Heading("Conditions");
     PLACEHOLDERS: "guides/filtering-and-routing.md", Heading("Placeholders");
     RECORDS_WITHOUT_ROWS: "guides/filtering-and-routing.md", Heading("Records without rows");

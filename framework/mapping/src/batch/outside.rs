@@ -52,6 +52,7 @@ fn route(
     refuse_options(&[
         ("sql", section.sql.is_some()),
         ("a field in table", section.table_pattern().is_some()),
+        ("create_like", section.create_like.is_some()),
         ("create", section.creates),
         ("unknown_fields = \"add\"", section.adds_columns),
         // Only a bundled store can tell whether other partitions have written to the table.

@@ -71,6 +71,13 @@ impl ColumnOptions {
         self.optional == Some(true)
     }
 
+    /// Returns whether the entry has only `round` or `as = "number"`. These accept more numbers, and a table
+    /// is not harmed if they do not apply to it.
+    pub(crate) fn only_accepts_numbers(&self) -> bool {
+        let is_such = |option: &String| option.starts_with("round = ") || option == "as = \"number\"";
+        !self.written.is_empty() && self.written.iter().all(is_such)
+    }
+
     /// Returns whether any option says where the value comes from or how it is read.
     pub(crate) fn describes_value(&self) -> bool {
         self.has_source()

@@ -157,16 +157,7 @@ impl ConfiguredTableMappings {
 
     /// Returns the table mappings of a topic that matches this pattern of the sink.
     fn sections_with(&self, topic: &str, pattern: Option<&Pattern>) -> Vec<(String, TableMappingSection)> {
-        let (path, SectionList(sections)) = match self.tables.get(topic) {
-            Some(sections) => (format!("{}.tables.{topic:?}", Failure::SINK_SECTION), sections),
-            None => (format!("{}.table", Failure::SINK_SECTION), &self.table),
-        };
-
         let complete = |(index, section): (usize, &TableMappingSection)| {
-            let name = match sections.len() {
-                1 => format!("[{path}]"),
-                _ => format!("[[{path}]] number {}", index + 1),
-            };
             let template = section.template(topic, pattern).ok().filter(|_| section.has_table());
             let table_pattern =
                 template.and_then(|template| TablePattern::new(template, index, || self.templates(topic)));
@@ -175,13 +166,26 @@ impl ConfiguredTableMappings {
                 index,
                 columns_of_others: self.columns_of_others(section, topic),
                 other_topic: self.other_topic(section, topic),
+                mapped_names: section.create_like.iter().flat_map(|_| self.templates(topic)).collect(),
                 pattern: pattern.cloned(),
                 table_choice: table_pattern.map(Arc::new).map_or(TableChoice::Fixed, TableChoice::Pattern),
                 ..section.clone()
             };
-            (name, section)
+            (self.heading(topic, index), section)
         };
-        sections.iter().enumerate().map(complete).collect()
+        self.list_of(topic).iter().enumerate().map(complete).collect()
+    }
+
+    /// Returns the name of a table mapping in messages. Topics that share a mapping get the same one.
+    pub(crate) fn heading(&self, topic: &str, index: usize) -> String {
+        let path = match self.tables.contains_key(topic) {
+            true => format!("{}.tables.{topic:?}", Failure::SINK_SECTION),
+            false => format!("{}.table", Failure::SINK_SECTION),
+        };
+        match self.list_of(topic).len() {
+            1 => format!("[{path}]"),
+            _ => format!("[[{path}]] number {}", index + 1),
+        }
     }
 
     /// Returns the table names of a topic, and of all others that the configuration names.

@@ -9,6 +9,11 @@ pub fn toml_string(text: &str) -> String {
     json::string(text).replace('\u{7f}', "\\u007f")
 }
 
+/// Like [`toml_string`], for a text in which `${` must not stand for an environment variable.
+pub(crate) fn literal_string(text: &str) -> String {
+    toml_string(&text.replace("${", "$${"))
+}
+
 /// Quotes a name if it cannot be a bare key of TOML.
 pub fn toml_key(name: &str) -> String {
     if name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {

@@ -110,8 +110,12 @@ pub struct TableMappingSection {
     pub(crate) accepted_in_copy: Vec<String>,
     /// What becomes of the cascades of a MySQL source, if the user has said so.
     pub(crate) source_cascades: Option<SourceCascades>,
-    /// Whether a missing table is created.
+    /// Whether a missing table is created, from a schema or as a copy.
     pub(crate) creates: bool,
+    /// The template of which a missing table is a copy.
+    pub(crate) create_like: Option<TableName>,
+    /// The table names of all mappings of the sink. It is filled only for `create_like`.
+    pub(crate) mapped_names: Arc<[NameTemplate]>,
     /// Whether the server requires a primary key in the table that is to be created. This is not an option.
     pub(crate) requires_primary_key: bool,
     /// The tables that `sql` writes, with the names that messages use. This is not an option.
@@ -302,6 +306,15 @@ impl TableMappingSection {
         matches!(self.table_choice, TableChoice::Pattern(_))
     }
 
+    /// Returns the options of a pattern as those of one of its tables, which has no real name. Other options
+    /// remain as they are.
+    pub(crate) fn for_any_table(mut self) -> Self {
+        if let TableChoice::Pattern(pattern) = &self.table_choice {
+            self.table_choice = TableChoice::Member(Arc::clone(pattern), pattern.text());
+        }
+        self
+    }
+
     /// Returns the field paths that the conditions and the name of the table read.
     pub(crate) fn tested_paths(&self) -> impl Iterator<Item = &FieldPath> {
         let in_name = self.table_pattern().into_iter().flat_map(|pattern| pattern.field_paths());
@@ -319,10 +332,15 @@ impl TableMappingSection {
 
     /// Refuses a pattern whose deletes could not name their table.
     pub(crate) fn check_table_pattern(&self) -> Result<(), String> {
+        // A flattened delete event has the fields of `source` under these names.
+        let describes_source = |name: &String| {
+            matches!(name.as_str(), "source" | "__table" | "__schema") || name.starts_with("__source_")
+        };
         let is_lost_in_delete = |path: &&FieldPath| match path {
             FieldPath::Record(Path::Value(names)) => {
-                !self.is_debezium || names.first().is_none_or(|name| name != "source")
+                !(self.is_debezium && names.first().is_some_and(describes_source))
             }
+            FieldPath::Schema => true,
             _ => false,
         };
         let mut paths = self.table_pattern().into_iter().flat_map(|pattern| pattern.field_paths());
@@ -336,7 +354,7 @@ impl TableMappingSection {
                 "table has ${{{path}}}, which a delete may lack, so it could not name its table. Use a field of the \
                  key{} or a header. To ignore tombstones and delete events, which leaves their rows, set delete = \
                  \"none\"",
-                if self.is_debezium { ", value.source" } else { "" }
+                if self.is_debezium { ", value.source, value.__table" } else { "" }
             )),
         }
     }
@@ -381,6 +399,23 @@ impl TableMappingSection {
         reading == Some(ValueInterpretation::JsonText)
     }
 
+    /// Returns whether an entry of `columns` applies only to those tables of a pattern that have a suitable
+    /// column. Any other entry must fit every table, because to ignore it could store a value in clear, or
+    /// lose one.
+    pub(crate) fn is_lenient(&self, entry: &ColumnOptions) -> bool {
+        self.table_pattern().is_some() && entry.only_accepts_numbers()
+    }
+
+    /// Returns the names of the entries of `columns` that are [lenient](Self::is_lenient).
+    pub(crate) fn lenient_entries(&self) -> impl Iterator<Item = &String> {
+        self.columns.iter().filter(|(_, entry)| self.is_lenient(&entry.value)).map(|(name, _)| name)
+    }
+
+    /// Returns the names of the other entries.
+    pub(crate) fn required_entries(&self) -> impl Iterator<Item = &String> {
+        self.columns.iter().filter(|(_, entry)| !self.is_lenient(&entry.value)).map(|(name, _)| name)
+    }
+
     /// Returns each column name that the options mention.
     pub(crate) fn named_columns(&self) -> impl Iterator<Item = &str> {
         let named = self.columns.keys().chain(&self.key).chain(self.column_for_unknown_fields());
@@ -417,6 +452,11 @@ impl TableMappingSection {
     pub(crate) fn is_event_field(&self, field: &str) -> bool {
         let is_mark = || self.soft.as_ref().is_some_and(|column| column.value == field);
         self.is_debezium && field.starts_with("__") && (!self.events.keeps_flat_rows() || is_mark())
+    }
+
+    /// Returns whether `create = true` is set.
+    pub(crate) fn creates_from_schema(&self) -> bool {
+        self.creates && self.create_like.is_none()
     }
 
     /// Returns whether this mapping creates its table or adds columns to it.

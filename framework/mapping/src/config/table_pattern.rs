@@ -8,6 +8,7 @@ use std::sync::Arc;
 use oncesink_engine::internal::path::Path;
 
 use super::field_path::FieldPath;
+use super::quoting::{literal_string, toml_string};
 use super::template::{NameFilter, NamePiece, NameTemplate, TableName};
 use super::when::FilterInput;
 use crate::decode::error::RecordError;
@@ -52,13 +53,36 @@ impl TablePattern {
         self.template.text()
     }
 
+    /// Returns the pattern in the form of a name that has `%` in the place of each placeholder.
+    pub(crate) fn with_wildcards(&self) -> TableName {
+        let text = |pieces: &Vec<NamePiece>| {
+            String::from_iter(pieces.iter().map(|piece| match piece {
+                NamePiece::Text(text) => text.as_str(),
+                NamePiece::Field(..) => "%",
+            }))
+        };
+        TableName { schema: self.template.schema.as_ref().map(text), table: text(&self.template.table) }
+    }
+
+    /// Returns whether all tables have the same name in different schemas, as those of tenants do.
+    pub(crate) fn varies_only_in_schema(&self) -> bool {
+        self.template.table.iter().all(|piece| piece.field().is_none())
+    }
+
     pub(crate) fn field_paths(&self) -> impl Iterator<Item = &FieldPath> {
         self.template.fields().map(|(path, _)| path)
     }
 
     /// Returns whether the name needs the record's value, which a tombstone does not have.
     pub(crate) fn reads_value(&self) -> bool {
-        self.field_paths().any(|path| matches!(path, FieldPath::Record(Path::Value(_))))
+        self.field_paths().any(|path| matches!(path, FieldPath::Record(Path::Value(_)) | FieldPath::Schema))
+    }
+
+    /// Returns whether a record lacks a header that the name needs.
+    pub(crate) fn lacks_header(&self, input: FilterInput<'_, '_>) -> bool {
+        let mut headers =
+            self.field_paths().filter(|path| matches!(path, FieldPath::Record(Path::Header(_))));
+        headers.any(|path| matches!(input.text_at(path), Ok(None)))
     }
 
     /// Replaces the content of `name` with the name that a record gives. The inner error says why it gives
@@ -78,6 +102,18 @@ impl TablePattern {
             }
         }
         fill(&self.template.table, input, false, &mut name.table)
+    }
+
+    /// Returns the conditions, as TOML, that select the records which have the same fields in the name as
+    /// this one.
+    pub(crate) fn conditions_of(&self, input: FilterInput<'_, '_>) -> Option<Vec<String>> {
+        let mut conditions = Vec::new();
+        for path in self.field_paths() {
+            let text = input.text_at(path).ok()??;
+            let condition = format!("when.{} = {}", toml_string(&path.to_string()), literal_string(&text));
+            conditions.extend(Some(condition).filter(|new| !conditions.contains(new)));
+        }
+        Some(conditions)
     }
 
     /// Returns whether a name belongs to another mapping of the sink. That mapping has either this very name,
@@ -122,6 +158,18 @@ impl TablePattern {
 
     fn schema_of<'n>(&'n self, name: &'n TableName) -> Option<&'n str> {
         name.schema.as_deref().or(self.default_schema.as_deref())
+    }
+}
+
+impl NameTemplate {
+    /// Returns whether this name can stand for a table. `needs_no_schema` says that the database finds that
+    /// table by its unqualified name.
+    pub(crate) fn can_name(&self, table: &TableName, needs_no_schema: bool) -> bool {
+        let fits_schema = match (&self.schema, &table.schema) {
+            (Some(pieces), Some(schema)) => fixed_length(pieces, schema).is_some(),
+            _ => needs_no_schema,
+        };
+        fits_schema && fixed_length(&self.table, &table.table).is_some()
     }
 }
 

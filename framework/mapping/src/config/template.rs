@@ -54,6 +54,8 @@ pub(super) enum NameFilter {
     Normalize,
     SnakeCase,
     Qualified,
+    /// Selects one of the parts between the dots. It is written as an index, as in `${schema[-1]}`.
+    Part(isize),
 }
 
 const FILTERS: [(&str, NameFilter); 6] = [
@@ -74,6 +76,7 @@ impl NameFilter {
             Self::Normalize => value.replace(|next: char| !next.is_ascii_alphanumeric(), "_"),
             Self::SnakeCase => snake_case(value),
             Self::Qualified => value.to_owned(),
+            Self::Part(index) => part_of(value, index).unwrap_or_default().to_owned(),
         }
     }
 }
@@ -97,8 +100,12 @@ impl NamePiece {
             Self::Text(text) => text.clone(),
             Self::Field(path, filters) => {
                 let name = |filter| FILTERS.iter().find(|(_, known)| known == filter).map(|(name, _)| *name);
+                let index = match filters.first() {
+                    Some(NameFilter::Part(index)) => format!("[{index}]"),
+                    _ => String::new(),
+                };
                 let filters = String::from_iter(filters.iter().filter_map(name).flat_map(|name| ["|", name]));
-                format!("${{{path}{filters}}}")
+                format!("${{{path}{index}{filters}}}")
             }
         }
     }
@@ -112,7 +119,7 @@ pub(crate) struct NameTemplate {
 }
 
 impl NameTemplate {
-    pub(super) fn text(&self) -> TableName {
+    pub(crate) fn text(&self) -> TableName {
         let text = |pieces: &Vec<NamePiece>| pieces.iter().map(NamePiece::text).collect();
         TableName { schema: self.schema.as_ref().map(text), table: text(&self.table) }
     }
@@ -197,8 +204,10 @@ impl<'t> PlaceholderValues<'t> {
         let filters: Vec<NameFilter> = words.map(filter).collect::<Result<_, _>>()?;
         let splits = filters.contains(&NameFilter::Qualified);
 
-        // A capture group takes precedence over the whole key or value.
-        let is_field = matches!(word.split('.').next(), Some("value" | "key" | "header"));
+        // A capture group takes precedence over the whole key or value, and over the name of the schema.
+        let schema_part = index_after("schema", word);
+        let is_schema = word == "schema" || schema_part.is_some();
+        let is_field = is_schema || matches!(word.split('.').next(), Some("value" | "key" | "header"));
         let value = match self.placeholder(word) {
             Ok(value) => filters.iter().fold(value.to_owned(), |value, filter| filter.apply(&value)),
             Err(_) if is_field && splits => {
@@ -208,7 +217,11 @@ impl<'t> PlaceholderValues<'t> {
                 ));
             }
             Err(_) if is_field => {
-                let path = FieldPath::Record(Path::parse(word).map_err(|why| format!("table: {why}"))?);
+                let path = match is_schema {
+                    true => FieldPath::Schema,
+                    false => FieldPath::Record(Path::parse(word).map_err(|why| format!("table: {why}"))?),
+                };
+                let filters = schema_part.map(NameFilter::Part).into_iter().chain(filters).collect();
                 if let Some(last) = parts.last_mut() {
                     last.push(NamePiece::Field(path, filters));
                 }
@@ -238,8 +251,7 @@ impl<'t> PlaceholderValues<'t> {
             return Ok(group);
         }
 
-        let index = word.strip_prefix("topic[").and_then(|inside| inside.strip_suffix(']'));
-        let Some(index) = index.and_then(|digits| digits.parse::<isize>().ok()) else {
+        let Some(index) = index_after("topic", word) else {
             let groups = match pattern {
                 Some(pattern) => format!("the pattern {:?} has no such group", pattern.text()),
                 None => format!("no pattern in topics matches {original:?}"),
@@ -250,14 +262,23 @@ impl<'t> PlaceholderValues<'t> {
             ));
         };
 
-        let part = match usize::try_from(index) {
-            _ if original == ANY_TOPIC => Some(ANY_TOPIC),
-            Ok(nth) => topic.split('.').nth(nth),
-            Err(_) => topic.rsplit('.').nth(index.unsigned_abs() - 1),
-        };
+        let part = if original == ANY_TOPIC { Some(ANY_TOPIC) } else { part_of(topic, index) };
         part.ok_or_else(|| {
             format!("topic {topic:?} has no part {index}, which ${{{word}}} asks for (the first is 0)")
         })
+    }
+}
+
+/// Returns the number in a placeholder of the form `name[number]`.
+fn index_after(name: &str, word: &str) -> Option<isize> {
+    word.strip_prefix(name)?.strip_prefix('[')?.strip_suffix(']')?.parse().ok()
+}
+
+/// Returns one of the parts between the dots of a name. The first has the index 0, and the last -1.
+fn part_of(name: &str, index: isize) -> Option<&str> {
+    match usize::try_from(index) {
+        Ok(nth) => name.split('.').nth(nth),
+        Err(_) => name.rsplit('.').nth(index.unsigned_abs() - 1),
     }
 }
 
@@ -286,6 +307,7 @@ mod tests {
             ("${topic|qualified|lower}_y", "db.A.B", Some("a"), "b_y"),
             ("${topic}_${ value.a.b | lower }", "a", None, "a_${value.a.b|lower}"),
             ("t_${header.x.y}.${key}", "a", Some("t_${header.x.y}"), "${key}"),
+            ("ev_${schema}_${ schema[-1] | snake-case }", "a", None, "ev_${schema}_${schema[-1]|snake-case}"),
             ("cost$", "a", None, "cost$"),
             ("é.ü", "a", Some("é"), "ü"),
         ] {
@@ -315,6 +337,14 @@ mod tests {
         {
             assert!(name(template).unwrap_err().contains(expected), "{template}");
         }
+    }
+
+    #[test]
+    fn a_capture_group_takes_precedence_over_the_schema_of_the_record() {
+        let (topics, topic) =
+            (oncesink_engine::Topics::parse([r"^(?<schema>\w+)\.orders"]).unwrap(), "shop.orders");
+        let values = PlaceholderValues { pattern: topics.pattern_of(topic), ..PlaceholderValues::of(topic) };
+        assert_eq!(values.parse("${schema}.orders").unwrap().text().display(), "shop.orders");
     }
 
     #[test]

@@ -10,7 +10,7 @@ use crate::convert::options::ValueConversion;
 use crate::declared::{DeclaredTable, TableFactory};
 use crate::decode::arena::RecordArena;
 use crate::dialect::mode::Mode;
-use crate::map::mapping::{Mapping, TombstonePolicy};
+use crate::map::mapping::{Mapping, TombstonePolicy, check_create_like};
 use crate::map::table_state::{TableObstacle, TableState};
 use crate::route::router::RecordRouter;
 use crate::route::step::{RecordResult, RowAction, RowStep};
@@ -36,6 +36,7 @@ impl TableFactory {
         obstacle: Option<TableObstacle>,
     ) -> Result<TableRoute, String> {
         section.check_table_pattern()?;
+        check_create_like(&section, Some(self.dialect))?;
 
         let TableMappingSection { delete, zone, unknown_fields, rows, .. } = section.clone();
         let unknown_fields =
@@ -101,7 +102,7 @@ impl RowStep<'_, '_> {
     }
 
     /// Handles a step whose table does not exist. A delete succeeds, and a write is a bad record. If the row
-    /// has a schema, the sink then creates the table and retries, so only rows without a schema stay bad.
+    /// has a schema or the table has a template, the sink then creates the table and retries.
     #[cold]
     pub(crate) fn without_table(&self) -> RecordResult {
         // A stand-in has no table because the record names none, which a delete needs too.
@@ -113,7 +114,7 @@ impl RowStep<'_, '_> {
         }
 
         let mut message = format!("table {} does not exist yet", self.mapping.table.display());
-        if self.row_schema().is_none() {
+        if self.row_schema().is_none() && self.mapping.section.creates_from_schema() {
             message += &format!(
                 ", and create = true needs a schema, which this record lacks; {}",
                 manual_ddl_hint()
@@ -138,7 +139,7 @@ impl TopicRoutes {
         // records.
         let needs = |mapping: &Mapping| match mapping.section.table_pattern() {
             Some(_) => mapping.is_open() && mapping.section.adds_columns,
-            None => !mapping.is_open() || mapping.section.adds_columns,
+            None => (!mapping.is_open() && !mapping.lacks_copy()) || mapping.section.adds_columns,
         };
         self.mappings().find(|mapping| needs(mapping))?;
 
@@ -148,7 +149,7 @@ impl TopicRoutes {
             let _ = router.route(record, &mut |step| {
                 if step.location.is_some() && needs(step.mapping) {
                     has_schema |= step.row_schema().is_some();
-                    key = Some(if !step.mapping.is_open() {
+                    key = Some(if !step.mapping.is_open() && !step.mapping.lacks_copy() {
                         "create = true"
                     } else {
                         "unknown_fields = \"add\""

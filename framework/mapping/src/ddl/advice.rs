@@ -144,7 +144,16 @@ impl RowStep<'_, '_> {
         if !advice.is_empty() {
             bad.append_advice(&advice);
         }
+        self.suggest_own_mapping(&mut bad);
         bad
+    }
+
+    /// Appends the mapping for this table alone to an error that an entry of `columns` may remove.
+    pub(crate) fn suggest_own_mapping(&self, bad: &mut BadRecord) {
+        let has_option = matches!(bad.reason, Reason::WrongType | Reason::NotATime | Reason::Inexact);
+        if bad.column.is_some() && (has_option || bad.decision.is_some()) {
+            bad.message += &self.own_mapping_advice();
+        }
     }
 
     /// Adds to an error what `check` does not print with its SQL: the decision about a new column, and the

@@ -55,6 +55,8 @@ pub(super) struct ColumnTypeEvidence<'s> {
     /// Knows the objects that are already flattened into an existing table.
     pub(super) flattener: Option<&'s RowFlattener>,
     pub(super) by_value: Option<TypeInference<'s>>,
+    /// Whether a field gets no column if it has no schema and is null in all rows.
+    pub(super) omits_null_fields: bool,
 }
 
 impl<'s> ColumnTypeEvidence<'s> {
@@ -66,7 +68,7 @@ impl<'s> ColumnTypeEvidence<'s> {
         let by_name = own.iter().filter(|_| section.by_name != Some(false)).map(|column| &column.name);
         let soft = section.soft.as_ref().map(|name| &name.value);
         let rest = section.column_for_unknown_fields();
-        let configured = section.columns.keys().filter(|name| rest != Some(*name));
+        let configured = section.required_entries().filter(|name| rest != Some(*name));
 
         let mut layout = TableLayout {
             columns: Vec::new(),
@@ -162,6 +164,8 @@ impl<'s> ColumnTypeEvidence<'s> {
                     (below(used, &inner), format!("{name}{joint}{inner}"), nodes, depth + 1)
                 })),
                 None if is_flattened_union => {}
+                None if self.omits_null_fields
+                    && nodes.iter().all(|node| node.raw == "null" && node.schema.is_none()) => {}
                 // Two fields with the same flattened name get one column, and their record is rejected when
                 // it is written.
                 None if columns.iter().any(|column: &NewColumn| column.name == column_name) => {}

@@ -1,7 +1,6 @@
 //! Generates the statements that create the missing tables of a [pattern](crate::route::patterns).
 
 use std::collections::HashSet;
-use std::sync::Arc;
 
 use oncesink_engine::Record;
 use oncesink_engine::internal::Explanation;
@@ -14,8 +13,9 @@ use crate::map::mapping::Mapping;
 use crate::route::router::RecordRouter;
 
 impl SinkMappings {
-    /// Plans each missing table from the first of these records that has a row with a schema for it. Unlike
-    /// [`Self::foresee`], this examines each record once, and one table does not depend on another.
+    /// Plans each missing table from its template, or from the first of these records that has a row with a
+    /// schema for it. Unlike [`Self::foresee`], this examines each record once, and one table does not depend
+    /// on another.
     pub(crate) fn table_creations(&self, records: &[Record<'_>]) -> Vec<TableCreation> {
         let (mut creations, mut planned) = (Vec::new(), HashSet::new());
 
@@ -35,7 +35,7 @@ impl SinkMappings {
                     if mapping.section.table_pattern().is_some()
                         && mapping.is_to_be_created()
                         && step.needs_table()
-                        && step.row_schema().is_some()
+                        && (step.row_schema().is_some() || mapping.lacks_copy())
                         && planned.insert(mapping.table.display())
                     {
                         creations.extend(routes.required_layout(step, false).and_then(creation));
@@ -56,7 +56,7 @@ fn creation(required: RequiredTableLayout<'_>) -> Option<TableCreation> {
     let checked = layout.map_err(Explanation::from).and_then(|layout| {
         let (alteration, table) = mapping.alteration(&layout, factory);
         mapping.refusal(&layout, factory).map_or(Ok(()), Err)?;
-        factory.recompile(mapping, mapping.section.clone(), Arc::from(table))?;
+        factory.recompile(mapping, mapping.written_section().clone(), table)?;
         Ok(alteration)
     });
     Some(checked.map_err(|why| (mapping.table.display(), why)))

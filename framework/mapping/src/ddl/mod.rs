@@ -1,5 +1,5 @@
-//! Implements `create = true` and `unknown_fields = "add"`, by generating the DDL that records need before
-//! they can be written.
+//! Implements `create = true`, `create_like` and `unknown_fields = "add"`, by generating the DDL that records
+//! need before they can be written.
 //!
 //! Invariant: records are examined in order, so batch boundaries do not affect the resulting tables. This
 //! module must not change or drop an existing column, or use a database.
@@ -8,16 +8,20 @@ mod absent;
 pub(crate) mod advice;
 pub(crate) mod columns;
 pub(crate) mod generated_key;
+pub(crate) mod guess_marks;
 pub(crate) mod limits;
 mod members;
+mod missing;
 pub(crate) mod needed;
 mod new_columns;
 mod old_rows;
+mod planned_members;
 mod promote;
 mod renamed_paths;
 mod sample;
 pub(crate) mod sql;
 pub(crate) mod survey;
+pub(crate) mod template;
 mod types;
 mod unfilled;
 mod widen;
@@ -40,7 +44,7 @@ use crate::decode::arena::RecordArena;
 use crate::decode::schema::Schema;
 use crate::map::mapping::Mapping;
 use crate::map::projection::Projection;
-use crate::map::table_state::TableObstacle;
+use crate::map::table_state::{TableObstacle, TableState};
 use crate::route::router::RecordRouter;
 use crate::route::step::{RowAction, RowStep};
 use crate::route::topic::{TableRoute, TopicRoutes};
@@ -117,7 +121,7 @@ impl SinkMappings {
             let (mut layouts, mut written) = (Vec::new(), Vec::new());
             // Errors are ignored here, because a bad record is reported when it is written.
             let _ = router.route(record, &mut |step| {
-                if step.needs_table() && has_new_schema(step, &mut seen) {
+                if step.needs_table() && (step.mapping.lacks_copy() || has_new_schema(step, &mut seen)) {
                     let table = step.mapping.table.display();
                     let has_rows = step.mapping.section.has_rows || filled.contains(&table);
                     layouts.extend(topic.required_layout(step, has_rows));
@@ -161,7 +165,7 @@ impl SinkMappings {
         }
 
         let mut next = self
-            .with_table(&Arc::from(result), table_factory)
+            .with_table(&result, table_factory)
             .map_err(|why| alteration.refused(why.text).with_decision(why.decision))?;
         next.alteration_warnings.clone_from(&self.alteration_warnings);
         next.alteration_warnings.extend(warning.map(|warning| (alteration.sql.clone(), warning)));
@@ -191,8 +195,8 @@ impl SinkMappings {
                 _ if has_table => {
                     table_factory.recompile(old, section(), Arc::clone(new)).map(TableRoute::from)
                 }
-                // A pattern can have a thousand tables.
-                _ if old.section.table_pattern().is_some() => Ok(route.clone()),
+                // A pattern can have a thousand tables, and a template cannot be read here.
+                _ if old.section.table_pattern().is_some() || old.lacks_copy() => Ok(route.clone()),
                 Some(name) => Ok(table_factory.map_absent_table(section(), name.clone())?),
                 None => table_factory
                     .recompile(old, section(), Arc::clone(old.real_table()))
@@ -210,7 +214,11 @@ impl SinkMappings {
 
 impl Mapping {
     /// Returns the statements that create the table or add these columns to it, and the resulting table.
-    fn alteration(&self, layout: &TableLayout, factory: TableFactory) -> (TableAlteration, Box<dyn Table>) {
+    fn alteration(&self, layout: &TableLayout, factory: TableFactory) -> (TableAlteration, Arc<dyn Table>) {
+        if let TableState::ToBeCopied(_, alteration) = &self.state {
+            return (alteration.clone(), Arc::clone(self.real_table()));
+        }
+
         let (table, quoted, dialect) = (self.table.display(), self.table.sql(), factory.dialect);
 
         let (sql, result) = match self.unopened_table() {
@@ -226,7 +234,7 @@ impl Mapping {
                 (layout.add(&quoted, dialect), (factory.extended)(&*self.table, (factory.table)(&added)))
             }
         };
-        (TableAlteration { table, quoted, creates: !self.is_open(), sql }, result)
+        (TableAlteration { table, quoted, creates: !self.is_open(), sql }, Arc::from(result))
     }
 
     /// Returns why the database would refuse those statements.
@@ -257,6 +265,19 @@ impl TopicRoutes {
     /// decision, so that their record stays bad.
     fn required_layout(&self, step: &RowStep<'_, '_>, has_rows: bool) -> Option<RequiredTableLayout<'_>> {
         let mapping = self.sections[step.section].mapping()?;
+        if mapping.lacks_copy() {
+            let layout = match &mapping.state {
+                TableState::ToBeCopied(..) => Ok(TableLayout::default()),
+                // A record that names such a table reports the reason itself.
+                TableState::Blocked(_, TableObstacle::Missing(Some(why)))
+                    if mapping.section.table_pattern().is_none() =>
+                {
+                    Err(why.text.clone())
+                }
+                _ => return None,
+            };
+            return Some(RequiredTableLayout { mapping, layout, warning: None });
+        }
         if step.element > Some(0) || (!mapping.is_open() && !mapping.is_to_be_created()) {
             return None;
         }
@@ -339,5 +360,6 @@ fn column_inputs(mapping: &Mapping) -> ColumnTypeEvidence<'_> {
         elsewhere,
         flattener: mapping.flatten.as_ref(),
         by_value: None,
+        omits_null_fields: false,
     }
 }

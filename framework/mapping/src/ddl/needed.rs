@@ -15,11 +15,12 @@ use oncesink_engine::{BadRecord, Diagnostic, Reason, Record};
 
 use super::advice::ColumnAdvice;
 use super::columns::ColumnTypeEvidence;
+use super::missing::GuessedColumns;
 use super::new_columns::CopyAddition;
-use super::sample::SampledLayout;
 use super::sql::{NewColumn, TableLayout, comment};
-use super::survey::{ColumnSurvey, FieldSurvey};
-use super::{column_inputs, generated_key, limits, unfilled};
+use super::survey::FieldSurvey;
+use super::template::TestedTemplate;
+use super::{column_inputs, limits, unfilled};
 use crate::batch::encode::SinkMappings;
 use crate::config::naming::suggests_identifier;
 use crate::config::template::TableName;
@@ -82,12 +83,18 @@ pub trait DdlPlan: Any + Send + Sync {
     /// still not fit its table.
     fn judge(&self, topic: &str, records: &[Record<'_>]) -> Option<Vec<RecordJudgement>>;
 
-    /// Returns a warning for each table in which these records leave columns empty, although some of their
-    /// fields have no column.
-    fn unfilled_column_warnings(&self, topic: &str, records: &[Record<'_>]) -> Vec<Diagnostic>;
+    /// Returns the warnings about columns: those that these records leave empty although some of their fields
+    /// have none, those that a template lacks, and those that only the options of a pattern have.
+    fn column_warnings(&self, topic: &str, records: &[Record<'_>]) -> Vec<Diagnostic>;
 
-    /// Begins a survey of each column in which a topic's mappings collect unknown fields. `promoted` has the
-    /// fields that are to get their own columns.
+    /// Returns the templates of all mappings with `create_like`. One may appear several times.
+    fn templates(&self) -> Vec<&TestedTemplate>;
+
+    /// Returns whether the records of a topic name their tables.
+    fn has_table_pattern(&self, topic: &str) -> bool;
+
+    /// Begins a survey for each mapping of a topic that collects unknown fields. `promoted` has the fields
+    /// that are to get their own columns.
     fn field_surveys(
         &self,
         topic: &str,
@@ -103,9 +110,9 @@ pub(crate) fn table_name(section: &TableMappingSection, topic: &str) -> Option<T
 
 /// Implements [`DdlPlan`].
 pub(crate) struct PlannedTables {
-    factory: TableFactory,
+    pub(super) factory: TableFactory,
     pub(crate) config: Arc<ConfiguredTableMappings>,
-    requires_primary_key: bool,
+    pub(super) requires_primary_key: bool,
     /// Whether the sink creates no further tables for its patterns.
     pub(crate) has_reached_limit: bool,
     /// The tables as they are after the additions, by their names in the configuration.
@@ -113,12 +120,19 @@ pub(crate) struct PlannedTables {
     /// The qualified name of each table that the database lacks. A table of a pattern that is in neither map
     /// cannot be written, and gets no statement.
     pub(crate) vacancies: HashMap<TableName, TableName>,
+    /// Whether the schemas of the missing tables are missing too, as far as the plan may create them.
+    pub(crate) missing_schemas: HashMap<Option<String>, bool>,
+    /// The existing tables of patterns that have been read.
+    pub(crate) members: BTreeSet<NamedTable>,
+    /// The templates, by the topic and the index of their mapping.
+    pub(crate) templates: BTreeMap<(String, usize), Arc<TestedTemplate>>,
     /// The copies that have rows.
     pub(crate) filled_copies: HashSet<TableName>,
     /// The qualified names of the tables to which the sink has written.
     pub(crate) used_tables: Arc<BTreeSet<String>>,
     /// The statements that create tables and add columns.
-    additions: Vec<String>,
+    pub(super) additions: Vec<String>,
+    pub(super) guesses: Vec<GuessedColumns>,
     /// The advice for each column that some value does not fit, by its qualified name.
     advice: BTreeMap<String, ColumnAdvice>,
     /// The problems for which there is a statement.
@@ -160,6 +174,10 @@ impl DdlPlan for PlannedTables {
             config: Arc::clone(&self.config),
             tables: self.tables.clone(),
             vacancies: self.vacancies.clone(),
+            missing_schemas: self.missing_schemas.clone(),
+            members: self.members.clone(),
+            templates: self.templates.clone(),
+            guesses: self.guesses.clone(),
             filled_copies: self.filled_copies.clone(),
             used_tables: Arc::clone(&self.used_tables),
             additions: self.additions.clone(),
@@ -207,14 +225,27 @@ impl DdlPlan for PlannedTables {
         let mappings = foreseen.map_or(mappings, |foreseen| foreseen.sink);
 
         // A table is only proposed if it could be inferred, and its absence is reported once.
-        let lacks_table = |mapping: &&Mapping| !mapping.is_open() && !mapping.section.creates;
+        let lacks_table = |mapping: &&Mapping| !mapping.is_open() && !mapping.section.creates_from_schema();
         if mappings.all_of(topic)?.iter().any(lacks_table) { None } else { mappings.judge(topic, records) }
     }
 
-    fn unfilled_column_warnings(&self, topic: &str, records: &[Record<'_>]) -> Vec<Diagnostic> {
+    fn column_warnings(&self, topic: &str, records: &[Record<'_>]) -> Vec<Diagnostic> {
         // The check of the target reports a mapping that does not fit its table.
         let Ok(mappings) = self.compile(topic, records) else { return Vec::new() };
-        mappings.topic(topic).map(|routes| unfilled::warnings(routes, records)).unwrap_or_default()
+        let mut warnings =
+            mappings.topic(topic).map(|routes| unfilled::warnings(routes, records)).unwrap_or_default();
+
+        warnings.extend(self.outdated_template_warning(topic, records));
+        warnings.extend(self.unused_entry_warnings(topic));
+        warnings
+    }
+
+    fn templates(&self) -> Vec<&TestedTemplate> {
+        self.templates.values().map(|template| &**template).collect()
+    }
+
+    fn has_table_pattern(&self, topic: &str) -> bool {
+        self.config.sections(topic).iter().any(|(_, section)| section.is_pattern())
     }
 
     fn field_surveys(
@@ -232,16 +263,14 @@ impl DdlPlan for PlannedTables {
             return Ok(Vec::new());
         }
 
-        let mappings = self.compile(topic, records)?;
-        let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
-        let surveys =
-            routes.mappings().filter_map(|mapping| ColumnSurvey::new(routes, mapping, records, promoted));
+        let surveys = self.surveys(topic, records, promoted)?.into_iter();
         Ok(surveys.map(|survey| Box::new(survey) as Box<dyn FieldSurvey>).collect())
     }
 
     fn statements(&self, saves_dead_letters: bool) -> Vec<String> {
         let advice = self.advice.iter().map(|(column, advice)| advice.script(column, saves_dead_letters));
-        self.additions.iter().cloned().chain(advice).collect()
+        let guesses = self.guesses.iter().filter_map(GuessedColumns::script);
+        self.additions.iter().cloned().chain(guesses).chain(advice).collect()
     }
 }
 
@@ -259,6 +288,10 @@ impl PlannedTables {
             has_reached_limit: false,
             tables: HashMap::new(),
             vacancies: HashMap::new(),
+            missing_schemas: HashMap::new(),
+            members: BTreeSet::new(),
+            templates: BTreeMap::new(),
+            guesses: Vec::new(),
             filled_copies: HashSet::new(),
             used_tables: Arc::default(),
             additions: Vec::new(),
@@ -282,61 +315,47 @@ impl PlannedTables {
         let Some(name) = table_name(section, topic) else { return true };
         let missing = self.tables.get(&name).map(|table| missing_columns(section, &**table));
 
+        if section.create_like.is_some() && missing.is_none() {
+            if self.vacancies.contains_key(&name) {
+                self.copy_template(topic, section, name);
+            }
+            return true;
+        }
+
         let is_named = section.named_table().is_some();
         let needs_nothing = if is_named { !self.vacancies.contains_key(&name) } else { section.creates };
         if missing.as_ref().map_or(needs_nothing, Vec::is_empty) {
             return true;
         }
 
-        let SampledLayout { mut layout, lacks_schema } =
-            match self.factory.sampled_layout(routes, mapping, records) {
-                Ok(Some(sampled)) => sampled,
-                Ok(None) => return true,
-                Err(why) => {
-                    let table = name.display();
-                    let sentence = format!("No SQL is proposed for table {table} of topic {topic}: {why}.");
-                    self.additions.push(comment(&sentence));
-                    return false;
-                }
-            };
+        // A field that was only null can be collected until its type is known.
+        let collects_fields = section.column_for_unknown_fields().is_some();
+        let mut sampled = match self.factory.sampled_layout(routes, mapping, records, collects_fields) {
+            Ok(Some(sampled)) => sampled,
+            Ok(None) => return true,
+            Err(why) => {
+                let table = name.display();
+                let sentence = format!("No SQL is proposed for table {table} of topic {topic}: {why}.");
+                self.additions.push(comment(&sentence));
+                return false;
+            }
+        };
 
         // A pattern does not create a table a second time.
-        let is_dropped = is_named && self.used_tables.contains(&self.full_name(&name).display());
+        let is_dropped = is_named && self.is_dropped(&name);
         match missing {
             Some(missing) => {
-                layout.columns.retain(|column| missing.contains(&column.name));
-                self.add_columns(&name, layout.columns);
+                sampled.layout.columns.retain(|column| missing.contains(&column.name));
+                self.add_columns(&name, sampled.layout.columns);
             }
-            None if section.creates && !is_dropped && !lacks_schema && !self.has_reached_limit => {}
-            None => self.create_table(name, &layout),
+            None if section.creates && !is_dropped && !sampled.lacks_schema && !self.has_reached_limit => {}
+            None => self.create_table(topic, section, name, sampled),
         }
         true
     }
 
     fn table_named(&self, table: &str) -> Option<&dyn Table> {
         self.tables.iter().find(|(name, _)| name.display() == table).map(|(_, table)| &**table)
-    }
-
-    /// Returns the name with the schema in which a missing table would be created.
-    fn full_name<'n>(&'n self, name: &'n TableName) -> &'n TableName {
-        self.vacancies.get(name).unwrap_or(name)
-    }
-
-    fn create_table(&mut self, name: TableName, layout: &TableLayout) {
-        let dialect = self.factory.dialect;
-        let full_name = &self.full_name(&name).clone();
-        let mut sql = layout.create(full_name, dialect);
-        if self.requires_primary_key {
-            sql = generated_key::with_primary_key(&sql, dialect);
-        }
-
-        if self.used_tables.contains(&full_name.display()) {
-            return self.additions.push(for_dropped_table(full_name, &sql));
-        }
-
-        self.additions.push(limits::refusal_comment(layout, Some(full_name), &[], dialect) + &sql);
-        let table = (self.factory.table)(&layout.declared(full_name, dialect));
-        self.tables.insert(name, Arc::from(table));
     }
 
     fn add_columns(&mut self, name: &TableName, columns: Vec<NewColumn>) {
@@ -350,8 +369,10 @@ impl PlannedTables {
         *table = Arc::from((self.factory.extended)(&**table, added));
     }
 
-    fn compile(&self, topic: &str, records: &[Record<'_>]) -> Result<SinkMappings, String> {
-        self.factory.compile_with(&self.config, topic, records, &|name, _| Ok(self.tables.get(name).cloned()))
+    pub(super) fn compile(&self, topic: &str, records: &[Record<'_>]) -> Result<SinkMappings, String> {
+        self.factory.compile_with(&self.config, topic, records, &|name, section| {
+            Ok(self.table_or_copy(topic, name, section))
+        })
     }
 
     /// Returns the records from which each mapping writes a row. In a long list of mappings, each must not
@@ -391,7 +412,9 @@ impl PlannedTables {
         let routes = mappings.topic(topic).map_err(|failure| failure.message)?;
         let mapping = routes.mappings().find(|mapping| id_of(mapping) == *wanted && mapping.is_open());
         let Some(mapping) = mapping else { return Ok(()) };
-        let Some(name) = table_name(&mapping.section, topic) else { return Ok(()) };
+        // A copy that the sink has yet to create cannot be altered.
+        let name = table_name(&mapping.section, topic).filter(|name| self.tables.contains_key(name));
+        let Some(name) = name else { return Ok(()) };
 
         let arena = RecordArena::default();
         let mut unknown = self.examine(routes, mapping, written, &arena);
@@ -541,17 +564,6 @@ struct RejectedFields<'b> {
     flattened: HashSet<String>,
 }
 
-/// Returns the statement for a table that was in use as a comment, because the sink would continue in the
-/// empty table without a message.
-fn for_dropped_table(table: &TableName, sql: &str) -> String {
-    let warning = format!(
-        "Table {} was in use and is gone, or is no longer visible to this user. Restore it, or the access to it. \
-         This statement would create a table that lacks the rows before the stored offsets:",
-        table.display()
-    );
-    [warning.as_str()].into_iter().chain(sql.lines()).map(comment).collect()
-}
-
 fn id_of(mapping: &Mapping) -> MappingId {
     (mapping.section.index, mapping.section.named_table().cloned())
 }
@@ -563,7 +575,7 @@ fn missing_columns(section: &TableMappingSection, table: &dyn Table) -> Vec<Stri
         return Vec::new();
     }
     let soft = section.soft.as_ref().map(|name| &name.value);
-    let named = section.columns.keys().chain(soft).chain(section.column_for_unknown_fields());
+    let named = section.required_entries().chain(soft).chain(section.column_for_unknown_fields());
     named
         .filter(|name| !table.columns().iter().any(|column| section.naming.matches(name, &column.name)))
         .map(|name| section.naming.column_name(name))

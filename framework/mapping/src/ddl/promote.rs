@@ -111,6 +111,23 @@ impl Promotion {
         self.is_found && self.path.join(".") == field
     }
 
+    pub(super) fn has_same_path(&self, other: &Self) -> bool {
+        self.path == other.path
+    }
+
+    /// Returns whether the values so far can be moved in this shape.
+    pub(super) fn suits(&self, shape: FieldShape) -> bool {
+        self.candidates.iter().any(|one| one.shape == shape)
+    }
+
+    /// Returns the statement that adds the column for each of the suitable shapes, or `None` if it exists.
+    pub(super) fn additions(&self, is_suitable: &dyn Fn(FieldShape) -> bool) -> Option<Vec<String>> {
+        let suitable = self.candidates.iter().filter(|one| is_suitable(one.shape));
+        let statements =
+            suitable.filter_map(|one| self.addition(self.target.as_ref().ok()?, one.new_type).ok());
+        (!self.target_exists).then(|| statements.collect())
+    }
+
     /// Returns the expression for what a row has in the field's own column.
     pub(super) fn present_value(&self) -> String {
         match &self.target {
@@ -150,8 +167,9 @@ impl Promotion {
         }
     }
 
-    /// Returns the statements, or the reason why there are none and what to do instead.
-    pub(super) fn sql(&self) -> Result<String, String> {
+    /// Returns the statements, or the reason why there are none and what to do instead. They use a preferred
+    /// shape if one suits the values.
+    pub(super) fn sql(&self, is_preferred: &dyn Fn(FieldShape) -> bool) -> Result<String, String> {
         let name = self.target.clone()?;
         let repair = format!("fill it from Kafka with {}", command_hints::command("verify --repair"));
         if self.has_conflict {
@@ -159,9 +177,8 @@ impl Promotion {
                 "some rows also have a value in column {name}, and only their records tell which is right; {repair}"
             ));
         }
-        let Some(chosen) =
-            self.candidates.first().filter(|_| self.path.iter().all(|name| is_addressable(name)))
-        else {
+        let chosen = self.candidates.iter().find(|one| is_preferred(one.shape)).or(self.candidates.first());
+        let Some(chosen) = chosen.filter(|_| self.path.iter().all(|name| is_addressable(name))) else {
             return Err(format!(
                 "SQL cannot move all its values exactly; make sure that it has a column that accepts them, and {repair}"
             ));

@@ -15,6 +15,7 @@ use crate::declared::TableFactory;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
 use crate::decode::text::TextFormat;
+use crate::dialect::types::ColumnType;
 use crate::map::mapping::Mapping;
 use crate::route::router::RecordRouter;
 use crate::route::step::RowAction;
@@ -27,6 +28,10 @@ const SAMPLED: &str =
 pub(super) struct SampledLayout {
     pub(super) layout: TableLayout,
     pub(super) lacks_schema: bool,
+    /// The number of records that have a row for the table.
+    pub(super) records: usize,
+    /// The names and types of the columns whose types come from values without a schema.
+    pub(super) guessed: Vec<(String, ColumnType)>,
 }
 
 impl TopicRoutes {
@@ -63,9 +68,9 @@ impl TableFactory {
         let mut tables = Vec::new();
         for (mapping, records) in topic.mappings_with_records(records) {
             let Some(name) = mapping.unopened_table() else { continue };
-            let sampled = self.sampled_layout(topic, mapping, &records);
+            let sampled = self.sampled_layout(topic, mapping, &records, false);
             let sampled = sampled.map_err(|why| format!("table {}: {why}", name.display()))?;
-            let Some(SampledLayout { layout, lacks_schema }) = sampled else { continue };
+            let Some(SampledLayout { layout, lacks_schema, .. }) = sampled else { continue };
             let mut text = limits::refusal_comment(&layout, Some(name), &[], self.dialect);
             text.extend(lacks_schema.then_some(SAMPLED));
             tables.push((name.display(), text + &layout.create(name, self.dialect)));
@@ -104,21 +109,30 @@ impl TableFactory {
         mappings.with_tables_of(topic, records, compile)
     }
 
-    /// Returns the table for one mapping, or `None` if no record has a row for it.
+    /// Returns the table for one mapping, or `None` if no record has a row for it. `omits_null_fields` leaves
+    /// out the fields of whose types nothing is known.
     pub(super) fn sampled_layout(
         self,
         topic: &TopicRoutes,
         mapping: &Mapping,
         records: &[Record<'_>],
+        omits_null_fields: bool,
     ) -> Result<Option<SampledLayout>, String> {
         let arena = RecordArena::default();
         let by_value = |values: &[JsonNode<'_>], is_debezium| self.type_of(values, is_debezium, false);
         let by_marked_value = |values: &[JsonNode<'_>], is_debezium| self.type_of(values, is_debezium, true);
+        let without_guesses = |values: &[JsonNode<'_>], is_debezium| {
+            let is_guessed = values.iter().any(|node| node.schema.is_none());
+            if is_guessed { (ColumnType::Text, false) } else { by_value(values, is_debezium) }
+        };
         let (mut router, mut inputs, mut bad) =
             (RecordRouter::new(topic, &arena), column_inputs(mapping), None);
         inputs.by_value = Some(&by_value);
+        inputs.omits_null_fields = omits_null_fields;
 
+        let mut with_rows = 0;
         for record in records {
+            let rows_before = inputs.rows.len();
             let walked = router.route(record, &mut |step| {
                 if step.action == RowAction::Write && std::ptr::eq(step.mapping, mapping) {
                     // The walker detects a value that contains several objects through this error, so it must
@@ -130,6 +144,7 @@ impl TableFactory {
                 Ok(())
             });
             bad = bad.or(walked.err());
+            with_rows += usize::from(inputs.rows.len() > rows_before);
         }
 
         if inputs.rows.is_empty() {
@@ -156,6 +171,12 @@ impl TableFactory {
                 *column = marked;
             }
         }
-        Ok(Some(SampledLayout { layout, lacks_schema }))
+
+        // A type that an option gives is the same whatever the values are.
+        inputs.by_value = Some(&without_guesses);
+        let certain = inputs.table()?.columns;
+        let guessed = layout.columns.iter().zip(certain).filter(|(column, certain)| column.of != certain.of);
+        let guessed = guessed.map(|(column, _)| (column.name.clone(), column.of)).collect();
+        Ok(Some(SampledLayout { layout, lacks_schema, records: with_rows, guessed }))
     }
 }

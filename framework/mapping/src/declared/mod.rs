@@ -161,7 +161,11 @@ pub struct TableFactory {
     pub(crate) table: fn(&DeclaredTable) -> Box<dyn Table>,
     /// See [`DeclarableTable::extended`].
     pub(crate) extended: Extension,
+    /// See [`DeclarableTable::copied`].
+    pub(crate) copied: Copying,
 }
+
+type Copying = fn(&dyn Table, &TableName) -> Option<Box<dyn Table>>;
 
 type Extension = fn(&dyn Table, Box<dyn Table>) -> Box<dyn Table>;
 
@@ -173,6 +177,13 @@ pub trait DeclarableTable: Table + Sized {
     /// Returns this table with the columns of another one appended.
     #[must_use]
     fn extended(&self, more: Self) -> Self;
+
+    /// Returns the table that `create_like` would make of this one, with all privileges granted. Returns
+    /// `None` if the database cannot copy a table.
+    fn copied(&self, name: &TableName) -> Option<Self> {
+        let _ = name;
+        None
+    }
 }
 
 impl TableFactory {
@@ -182,6 +193,7 @@ impl TableFactory {
             dialect,
             table: |declared| Box::new(T::declared(declared)),
             extended: |table, more| Box::new(table.downcast::<T>().extended(more.downcast_box())),
+            copied: |table, name| Some(Box::new(table.downcast::<T>().copied(name)?)),
         }
     }
 }

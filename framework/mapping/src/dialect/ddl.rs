@@ -14,6 +14,9 @@ pub struct DdlForms {
     pub has_schemas: bool,
     /// The text after the closing parenthesis of `CREATE TABLE`, with a leading space.
     pub table_options: &'static str,
+    /// Returns the statement that creates a table with the definition of another, without its semicolon. Both
+    /// names are quoted.
+    pub(crate) copy_statement: Option<fn(table: &str, template: &str) -> String>,
     /// How an index that is not unique is created.
     pub plain_index: PlainIndex,
     /// The keywords that begin such an index within `CREATE TABLE`.
@@ -49,6 +52,7 @@ impl DdlForms {
     pub(super) const STANDARD: Self = Self {
         has_schemas: true,
         table_options: "",
+        copy_statement: None,
         plain_index: PlainIndex::Named,
         index_keywords: &[],
         generated_key: "bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY",

@@ -42,6 +42,7 @@ pub static MYSQL: SqlDialect = SqlDialect {
     },
     ddl: DdlForms {
         table_options: " ENGINE = InnoDB CHARACTER SET utf8mb4",
+        copy_statement: Some(|table, template| format!("CREATE TABLE {table} LIKE {template}")),
         plain_index: PlainIndex::Inline,
         index_keywords: &["key", "index", "fulltext", "spatial"],
         generated_key: "bigint NOT NULL AUTO_INCREMENT PRIMARY KEY",

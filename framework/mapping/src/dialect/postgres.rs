@@ -34,6 +34,9 @@ pub static POSTGRES: SqlDialect = SqlDialect {
         ..TypeRules::new(type_name)
     },
     ddl: DdlForms {
+        copy_statement: Some(|table, template| {
+            format!("CREATE TABLE {table} (LIKE {template} INCLUDING ALL)")
+        }),
         plain_index: PlainIndex::Unnamed,
         adds_several_columns: true,
         widening_statement,

@@ -179,6 +179,10 @@ impl Mapping {
         section.rename_columns(|name| {
             naming.resolve(name, table.columns().iter().map(|column| column.name.as_str())).to_owned()
         })?;
+        let has_column = |name: &String| table.columns().iter().any(|column| column.name == *name);
+        let unused = Vec::from_iter(section.lenient_entries().filter(|name| !has_column(name)).cloned());
+        section.columns.retain(|name, _| !unused.contains(name));
+
         let infers_key = section.key.is_empty() && section.mode.folds();
         if infers_key {
             section.key = primary_key(&*table, &section)?;
@@ -474,7 +478,17 @@ fn check_supported(section: &TableMappingSection, table: &dyn Table) -> Result<(
         ("soft deletes", !merges && section.soft.is_some()),
         // Only the bundled connectors say which columns have a default.
         ("optional for a whole table mapping", section.optional && table.dialect().is_none()),
-    ])
+    ])?;
+    check_create_like(section, table.dialect())
+}
+
+/// Refuses `create_like` on a database that cannot copy the definition of a table.
+pub(crate) fn check_create_like(
+    section: &TableMappingSection,
+    dialect: Option<&SqlDialect>,
+) -> Result<(), String> {
+    let can_copy = dialect.is_some_and(|dialect| dialect.ddl.copy_statement.is_some());
+    refuse_options(&[("create_like", section.create_like.is_some() && !can_copy)])
 }
 
 /// Fails for the first of these options that is used.

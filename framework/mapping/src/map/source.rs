@@ -160,8 +160,10 @@ impl Mapping {
         let mut written = BTreeMap::new();
         for (name, keys) in &section.columns {
             let index = column_of(&*self.table, "columns", name).map_err(|error| keys.mistake(&error))?;
-            self.read_as(index, &keys.value)
-                .map_err(|error| keys.mistake(&format!("columns.{name}: {error}")))?;
+            match self.read_as(index, &keys.value) {
+                Err(_) if section.is_lenient(&keys.value) => continue,
+                read => read.map_err(|error| keys.mistake(&format!("columns.{name}: {error}")))?,
+            }
             written.insert(index, &keys.value);
         }
         Ok(written)
@@ -485,7 +487,8 @@ impl Mapping {
 
         (self.has(&whole) || may_be_raw())
             && self.sources.iter().enumerate().all(needs_no_parsing)
-            && !(section.is_debezium || section.manages() || section.tests_value())
+            && !(section.is_debezium || section.tests_value())
+            && !(section.creates_from_schema() || section.adds_columns)
             && section.rows.is_none()
             && section.unwraps_value != Some(true)
             && section.text.is_none()

@@ -1,12 +1,13 @@
 //! [`TableState`], which says whether a table mapping can write its table, and why not.
 
 use oncesink_engine::internal::Explanation;
+use oncesink_engine::tables::TableAlteration;
 
 use super::mapping::Mapping;
 use crate::config::template::TableName;
 
-/// What is known about the table of a mapping. Unless it is open, the mapping has a placeholder without
-/// columns, and selects its records but writes nothing.
+/// What is known about the table of a mapping. Unless it is open, the mapping selects its records but writes
+/// nothing, and usually has a placeholder without columns.
 #[derive(Debug)]
 pub(crate) enum TableState {
     /// Its definition has been read.
@@ -15,7 +16,10 @@ pub(crate) enum TableState {
     StandIn(TableName),
     /// It does not exist, and nothing is known to keep it from being created.
     ToBeCreated(TableName),
-    /// A record has named it, but it cannot be opened or created.
+    /// It does not exist, and these statements copy its template. The mapping has the table that they make.
+    ToBeCopied(TableName, TableAlteration),
+    /// A record has named it, but it cannot be opened or created. A table with a fixed name is in this state
+    /// if its template is refused.
     Blocked(TableName, TableObstacle),
 }
 
@@ -45,16 +49,22 @@ impl Mapping {
     }
 
     pub(crate) fn is_to_be_created(&self) -> bool {
-        matches!(self.state, TableState::ToBeCreated(_))
+        matches!(self.state, TableState::ToBeCreated(_) | TableState::ToBeCopied(..))
+    }
+
+    /// Returns whether the table is missing and has a template, so that it needs no record with a schema.
+    pub(crate) fn lacks_copy(&self) -> bool {
+        !self.is_open() && self.section.create_like.is_some()
     }
 
     /// Returns the name of the table, unless that is open.
     pub(crate) fn unopened_table(&self) -> Option<&TableName> {
         match &self.state {
             TableState::Open => None,
-            TableState::StandIn(name) | TableState::ToBeCreated(name) | TableState::Blocked(name, _) => {
-                Some(name)
-            }
+            TableState::StandIn(name)
+            | TableState::ToBeCreated(name)
+            | TableState::ToBeCopied(name, _)
+            | TableState::Blocked(name, _) => Some(name),
         }
     }
 

@@ -35,6 +35,7 @@ impl Mapping {
                 && !converter.can_round()
                 && !converter.has_seconds()
                 && !is_text_key
+                && !self.section.is_lenient(options)
             {
                 return Err(entry.mistake(&format!(
                     "columns.{name}: round needs a numeric, time or timestamp column, or a text key, but {}.{name} is {}; remove this option",

@@ -24,7 +24,8 @@ use crate::config::{ConfiguredTableMappings, TableMappingSection, TableSinkConfi
 pub use crate::ddl::generated_key::{generated_key, with_primary_key};
 pub use crate::ddl::limits::FEWER_COLUMNS;
 pub use crate::ddl::needed::{DdlPlan, ExistingPrimaryKey};
-pub use crate::ddl::survey::FieldSurvey;
+pub use crate::ddl::survey::{FieldSurvey, TemplateColumn};
+pub use crate::ddl::template::TestedTemplate;
 pub use crate::declared::parse::tables;
 pub use crate::declared::{DeclarableTable, DeclaredColumn, DeclaredTable, DeclaredType, TableFactory};
 use crate::dialect::SqlDialect;
@@ -178,12 +179,15 @@ impl TableFactory {
         records: &[Record<'_>],
     ) -> Result<SinkMappings, String> {
         self.compile_with(keys, topic, records, &|name, section| {
-            if (section.creates || section.table_pattern().is_some())
-                && !tables.iter().any(|table| table.is(name))
-            {
-                return Ok(None);
+            let is_declared = tables.iter().any(|table| table.is(name));
+            match &section.create_like {
+                Some(template) if !is_declared => {
+                    let template = table_of(template, tables).map_err(|why| format!("create_like: {why}"))?;
+                    Ok((self.copied)(&*(self.table)(template), name).map(Arc::from))
+                }
+                _ if !is_declared && (section.creates || section.table_pattern().is_some()) => Ok(None),
+                _ => Ok(Some(Arc::from((self.table)(table_of(name, tables)?)))),
             }
-            Ok(Some(Arc::from((self.table)(table_of(name, tables)?))))
         })
     }
 
@@ -206,7 +210,7 @@ impl TableFactory {
         mappings.with_tables_of(topic, records, |section| self.route(section, tables, topic))
     }
 
-    fn route(
+    pub(crate) fn route(
         &self,
         section: TableMappingSection,
         tables: TableLookup<'_>,
@@ -228,7 +232,7 @@ impl TableFactory {
                     return self.map_absent_table(section, name);
                 }
                 let Some(table) = tables(&name, &section)? else {
-                    let is_missing = section.named_table().is_some() && !section.creates;
+                    let is_missing = section.named_table().is_some() && !section.creates_from_schema();
                     let obstacle = is_missing.then_some(TableObstacle::Missing(None));
                     return self.map_unopened_table(section, name, obstacle);
                 };

@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use oncesink_engine::internal::path::Path;
 
-use crate::config::table_pattern::TableChoice;
 use crate::config::template::TableName;
 use crate::config::{ColumnOptions, ConfiguredTableMappings, FieldPath, TableMappingSection};
 use crate::declared::{DeclaredColumn, DeclaredTable, TableFactory};
@@ -70,9 +69,7 @@ impl TableFactory {
     ) -> Result<TableRoute, String> {
         // A pattern is compiled like the name of one table.
         section.check_table_pattern()?;
-        if let Some(pattern) = section.table_pattern() {
-            section.table_choice = TableChoice::Member(Arc::clone(pattern), pattern.text());
-        }
+        section = section.for_any_table();
 
         // A stand-in has no further indexes, so only the support for that option is checked.
         if !section.accept_unique_indexes.is_empty() {

@@ -122,7 +122,7 @@ impl RowStep<'_, '_> {
                 false if mapping.is_selection() => format!("{}: {name}: {}", mapping.table.display(), why()),
                 false => format!("column {}.{name}: {}", mapping.table.display(), why()),
             };
-            mapping.undecided(self.input.record, decision, message, Some(column))
+            mapping.undecided(self.input.record, decision, message + &self.own_mapping_advice(), Some(column))
         });
     }
 }

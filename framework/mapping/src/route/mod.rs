@@ -13,6 +13,7 @@ mod excluded;
 mod key_fields;
 pub(crate) mod missed;
 pub(crate) mod moved;
+mod own_mapping;
 pub(crate) mod patterns;
 mod removals;
 pub(crate) mod router;

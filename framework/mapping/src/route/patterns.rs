@@ -11,7 +11,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use oncesink_engine::internal::Explanation;
-use oncesink_engine::internal::manual::ROUTING_BY_A_FIELD;
+use oncesink_engine::internal::manual::{REMOVING_A_TENANT, ROUTING_BY_A_FIELD};
 use oncesink_engine::{BadRecord, Reason, command_hints};
 
 use super::moved::Miss;
@@ -161,14 +161,16 @@ impl Mapping {
         let unusable = |why: Explanation| RecordError::explained(Reason::UnusableTable, why);
 
         let error = match self.obstacle() {
-            None if !self.is_stand_in() => missing(describe_missing_table(&table, Some(NEEDS_SCHEMA))),
+            None if !self.is_stand_in() => missing(
+                self.describe_missing_table(self.section.creates_from_schema().then_some(NEEDS_SCHEMA)),
+            ),
             None => match self.named_table(input)? {
                 Ok(name) => missing(format!("table {} is not one that the sink has written", name.display())),
                 Err(error) => error,
             },
             Some(TableObstacle::Missing(why)) => RecordError {
                 decision: why.as_ref().and_then(|why| why.decision),
-                ..missing(describe_missing_table(&table, why.as_ref().map(|why| why.text.as_str())))
+                ..missing(self.describe_missing_table(why.as_ref().map(|why| why.text.as_str())))
             },
             Some(TableObstacle::Hidden) => missing(format!(
                 "table {table} does not exist, or is not visible to this user. Grant the privileges on it or on its \
@@ -185,6 +187,29 @@ impl Mapping {
         };
         Some(Box::new(self.reject(input.record, error, None)))
     }
+
+    /// `why` says why the sink has not created the table.
+    fn describe_missing_table(&self, why: Option<&str>) -> String {
+        let why = why.map(|why| format!(", and was not created: {why}")).unwrap_or_default();
+        let check = command_hints::command("check --ddl");
+        let can_copy = self.table_factory.is_some_and(|factory| factory.dialect.ddl.copy_statement.is_some());
+
+        let automatic = match &self.section.create_like {
+            None if can_copy => ". With the option create_like, the sink creates such tables from a template",
+            _ => "",
+        };
+        format!(
+            "table {} does not exist{why}. {check} shows how to create it{automatic}",
+            self.table.display()
+        )
+    }
+
+    /// Returns the name by which a record would reach a table through this stand-in. `table` has the form
+    /// that messages use.
+    pub(crate) fn member_name(&self, table: &str) -> Option<TableName> {
+        let pattern = self.section.table_pattern()?;
+        pattern.name_of(table, self.table.display() != pattern.text().table)
+    }
 }
 
 const NEEDS_SCHEMA: &str = "create = true needs a schema, which this record lacks";
@@ -196,18 +221,13 @@ fn names_no_table(pattern: &TablePattern, problem: &str) -> RecordError {
     ))
 }
 
-fn describe_missing_table(table: &str, why: Option<&str>) -> String {
-    let why = why.map(|why| format!(", and was not created: {why}")).unwrap_or_default();
-    let check = command_hints::command("check --ddl");
-    format!("table {table} does not exist{why}. Create it with the statement that {check} prints")
-}
-
 /// Explains a member that no longer exists.
 pub(crate) fn describe_dropped_table(table: &str, topic: &str) -> String {
     let reset = command_hints::command(format!("reset {topic} --to stored --reason \"...\""));
     format!(
         "table {table} was in use and is gone, or is no longer visible to this user. Restore it, or the access \
-         to it. To treat it as a new table, which lacks the earlier rows, run: {reset}"
+         to it. To drop its later records, see {REMOVING_A_TENANT}. To treat it as a new table, which \
+         lacks the earlier rows, run: {reset}"
     )
 }
 
@@ -236,7 +256,7 @@ impl<'i> RoutedValue<'i, '_> {
         }
 
         let is_unknown = |mapping: &&Mapping| match &mapping.state {
-            TableState::Open | TableState::ToBeCreated(_) => false,
+            TableState::Open | TableState::ToBeCreated(_) | TableState::ToBeCopied(..) => false,
             TableState::StandIn(_) => matches!(mapping.named_table(self.tested), Some(Ok(_))),
             TableState::Blocked(_, obstacle) => !matches!(obstacle, TableObstacle::Missing(_)),
         };

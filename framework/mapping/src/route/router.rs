@@ -369,6 +369,8 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
             if self.is_lone_tombstone(record, key) {
                 let may_be_bad = !self.has_written_records && !record.is_read_from_beginning();
                 inference = Inference::LoneTombstone { may_be_bad };
+            } else if self.is_unnamed_after_delete(record, key) {
+                inference = Inference::UnnamedTombstone;
             }
         } else if self.has_delete_conditions {
             delete_count = self.put_deletes_first(input).map_err(reject)?;
@@ -452,10 +454,35 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
         if self.topic.lone_tombstone_takers.is_empty() || is_null_key || !record.may_follow_compaction() {
             return false;
         }
-        let Some(previous) = record.same_key_before_gap() else { return true };
+        !record.previous_with_same_key().is_some_and(|previous| self.is_delete_event(&previous))
+    }
 
-        let value = self.decode_value(&previous).and_then(Result::ok);
-        !value.is_some_and(|value| matches!(ChangeEvent::read(&value, None), Ok(ChangeEvent::Delete(_))))
+    /// Returns whether a tombstone lacks a header that names its table, and the previous record is its delete
+    /// event and has that header.
+    #[inline]
+    fn is_unnamed_after_delete(
+        &mut self,
+        record: &Record<'b>,
+        key: &Result<RecordKey<'b>, RecordError>,
+    ) -> bool {
+        let topic = self.topic;
+        let lacks_header = |record: &Record<'b>| {
+            let input = self.without_value(record, key);
+            topic
+                .among(&self.matched)
+                .any(|(_, route)| route.mapping().is_some_and(|one| one.may_skip_unnamed(input)))
+        };
+        if topic.patterns.is_empty() || !lacks_header(record) {
+            return false;
+        }
+
+        let previous = record.previous_with_same_key().filter(|previous| !lacks_header(previous));
+        previous.is_some_and(|previous| self.is_delete_event(&previous))
+    }
+
+    fn is_delete_event(&mut self, record: &Record<'b>) -> bool {
+        let value = self.decode_value(record).and_then(Result::ok);
+        value.is_some_and(|value| matches!(ChangeEvent::read(&value, None), Ok(ChangeEvent::Delete(_))))
     }
 
     /// Fills `misses` for a change event.

@@ -65,6 +65,8 @@ pub(super) enum Inference {
     LoneTombstone {
         may_be_bad: bool,
     },
+    /// The tombstone lacks a header that names a table, and directly follows the delete event that has it.
+    UnnamedTombstone,
 }
 
 /// A record's value, or one of several objects in it, together with the table mappings that take it.
@@ -147,6 +149,9 @@ impl<'i, 'b> RoutedValue<'i, 'b> {
                 (None, _) if mapping.tombstones == TombstonePolicy::Write => {
                     step((RowAction::Write, None), None)?
                 }
+                (None, _)
+                    if self.inference == Inference::UnnamedTombstone
+                        && mapping.may_skip_unnamed(self.tested) => {}
                 (None, _) => {
                     if deletes_by_tombstone(mapping).map_err(reject)? {
                         step((RowAction::Delete, None), None)?;
@@ -222,7 +227,7 @@ impl<'i, 'b> RoutedValue<'i, 'b> {
                     Reason::Rejected,
                     format!(
                         "a flattened event without __deleted: its source signals deletes with tombstones, \
-                         which have no value for when, newer and key_from to read. Set \
+                         which have no value for table, when, newer and key_from to read. Set \
                          delete.tombstone.handling.mode=rewrite and replace.null.with.default=false in its \
                          ExtractNewRecordState transform. If deletes do not matter, set {}",
                         mapping.delete_none_with_cost()

@@ -7,12 +7,16 @@
 //!
 //! A lone tombstone deletes the row of its record key. If that row may belong to another source table, the
 //! tombstone is bad instead, but only if the row exists.
+//!
+//! A tombstone may also lack the header that names its table. It is skipped if the previous record is known
+//! to be the delete event of its key, and is bad otherwise, because it may be the only sign of a delete.
 
 use oncesink_engine::Reason;
 use oncesink_engine::internal::Decision;
 
 use super::step::{Inference, RoutedValue, RowAction, RowStep, StepKind};
 use super::topic::TableRoute;
+use crate::config::FilterInput;
 use crate::decode::error::RecordError;
 use crate::dialect::types::{ColumnType, KEY_LENGTH};
 use crate::map::mapping::{Mapping, TombstonePolicy};
@@ -35,6 +39,16 @@ impl Mapping {
             && !self.section.events.skips_tombstones()
             && (self.is_open() || (self.is_stand_in() && self.section.names_table_by_value()))
             && self.section.when.may_take_delete_events()
+    }
+
+    /// Returns whether a tombstone lacks a header of this mapping's pattern, and a delete event would make it
+    /// unnecessary.
+    pub(super) fn may_skip_unnamed(&self, tombstone: FilterInput<'_, '_>) -> bool {
+        self.is_stand_in()
+            && self.section.is_debezium
+            && self.applies_delete_events()
+            && !self.section.events.keeps_flat_rows()
+            && self.section.table_pattern().is_some_and(|pattern| pattern.lacks_header(tombstone))
     }
 }
 

@@ -116,6 +116,7 @@ impl<'b> RowBuilder<'b> {
         if let Some(first) = errors.first_mut() {
             step.complete_cause(first);
         }
+        errors.iter_mut().for_each(|bad| step.suggest_own_mapping(bad));
         errors
     }
 }

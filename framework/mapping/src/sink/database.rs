@@ -9,6 +9,7 @@ use oncesink_engine::{Batch, Failure, SinkError, Written};
 use crate::batch::changes::RecordPosition;
 use crate::config::TableMappingSection;
 use crate::config::template::TableName;
+use crate::ddl::template::{CANNOT_COPY, CopyPrivileges};
 use crate::declared::TableFactory;
 use crate::dialect::SqlDialect;
 use crate::dialect::capability::Target;
@@ -131,6 +132,38 @@ pub trait Database: Send + Sync + 'static {
     ) -> Result<HashSet<TableName>, SinkError> {
         let _ = (tx, missing);
         Ok(HashSet::new())
+    }
+
+    /// Like [`Self::read`], for the template of `create_like`, which is known to exist. It also fails if a
+    /// copy would lack something that the template has.
+    #[doc(hidden)]
+    async fn read_template(
+        tx: &mut Self::Tx,
+        name: &TableName,
+        section: &str,
+        keys: &TableMappingSection,
+    ) -> Result<Self::Table, SinkError> {
+        let _ = (tx, name, section, keys);
+        Err(Failure::configuration(CANNOT_COPY).into())
+    }
+
+    /// Returns whether a table cannot be created until its schema is.
+    #[doc(hidden)]
+    async fn lacks_schema(_tx: &mut Self::Tx, _table: &TableName) -> Result<bool, SinkError> {
+        Ok(false)
+    }
+
+    /// Finds out which privileges are missing for copies of a template in a schema. In the name of that
+    /// schema, `%` stands for a field of the record.
+    #[doc(hidden)]
+    async fn copy_privileges(
+        tx: &mut Self::Tx,
+        template: &Self::Table,
+        schema: &str,
+        keys: &TableMappingSection,
+    ) -> Result<CopyPrivileges, SinkError> {
+        let _ = (tx, template, schema, keys);
+        Ok(CopyPrivileges::default())
     }
 
     /// Sets a savepoint, if the database needs one to continue after a query has failed.

@@ -63,8 +63,8 @@ impl<D: Database, C> TableSink<D, C> {
     pub fn check_keys(&self, topic: &str, recorded: &RecordedKeys) -> Result<(), Failure> {
         let mappings = self.mappings.all_of(topic).unwrap_or_default();
 
-        // A table of a pattern is checked when it is opened.
-        for mapping in mappings.iter().filter(|mapping| mapping.section.table_pattern().is_none()) {
+        // A table of a pattern is checked when it is opened, and a missing one when it has been created.
+        for mapping in mappings.iter().filter(|one| one.section.table_pattern().is_none() && one.is_open()) {
             let is_fresh = mapping.infers_key && self.tables.is_fresh(mapping.real_table());
             mapping.check_key(topic, recorded, &mappings, is_fresh)?;
         }

@@ -12,6 +12,7 @@ use oncesink_engine::internal::members::{AcceptedRows, NamedTable, TableRequest}
 use oncesink_engine::internal::tables::{CopiedTable, TopicHazards};
 use oncesink_engine::{Class, Diagnostic, Failure, SinkError};
 
+use super::templates::OpenedTemplates;
 use super::{Database, FoundTable, TableSink};
 use crate::config::TableMappingSection;
 use crate::config::table_pattern::TableChoice;
@@ -38,7 +39,7 @@ impl<D: Database, C> TableSink<D, C> {
 
         // The new sink collects the definitions, so that two patterns share that of one table.
         let mut sink = Self { statements: self.statements, ..Self::of(Default::default()) };
-        let (mut added, mut hazards) = (Vec::new(), BTreeMap::new());
+        let (mut added, mut hazards, mut templates) = (Vec::new(), BTreeMap::new(), OpenedTemplates::new());
         D::set_savepoint(tx).await?;
 
         for ((named, is_named), found) in wanted.into_iter().zip(found) {
@@ -75,7 +76,10 @@ impl<D: Database, C> TableSink<D, C> {
                 None => request.uncreated.get(&table).map(|why| TableObstacle::Missing(Some(why.clone()))),
             };
 
-            let route = D::TABLE_FACTORY.map_unopened_table(section, found.name, obstacle);
+            let route = match obstacle {
+                Some(_) => D::TABLE_FACTORY.map_unopened_table(section, found.name, obstacle),
+                None => sink.open_missing_table(tx, topic, section, found.name, &mut templates).await?,
+            };
             added.push((topic.clone(), route.map_err(Failure::configuration)?));
         }
 
@@ -112,11 +116,8 @@ impl<D: Database, C> TableSink<D, C> {
     /// use.
     pub(super) fn names_for(&self, topic: &str, table: &str) -> impl Iterator<Item = NamedTable> {
         self.mappings.stand_ins(topic).filter_map(move |stand_in| {
-            let pattern = stand_in.section.table_pattern()?;
-            let has_schema = stand_in.table.display() != pattern.text().table;
-
-            let TableName { schema, table } = pattern.name_of(table, has_schema)?;
-            Some(NamedTable { topic: topic.to_owned(), pattern: pattern.index, schema, table })
+            let TableName { schema, table } = stand_in.member_name(table)?;
+            Some(NamedTable { topic: topic.to_owned(), pattern: stand_in.section.index, schema, table })
         })
     }
 
@@ -234,14 +235,19 @@ impl<D: Database, C> TableSink<D, C> {
         obstacles.any(|obstacle| matches!(obstacle, Some(TableObstacle::Unsuitable(_))))
     }
 
+    /// Returns the schema in which a table with an unqualified name would be created.
+    pub(super) async fn default_schema(tx: &mut D::Tx) -> Result<Option<String>, SinkError> {
+        let unqualified = TableName { schema: None, table: "${}".to_owned() };
+        Ok(D::vacancy(tx, &unqualified).await?.and_then(|name| name.schema))
+    }
+
     /// Compiles the stand-in of a pattern.
     pub(super) async fn open_stand_in(
         tx: &mut D::Tx,
         mut section: TableMappingSection,
         text: TableName,
     ) -> Result<Result<TableRoute, String>, SinkError> {
-        let unqualified = TableName { schema: None, table: "${}".to_owned() };
-        let default_schema = D::vacancy(tx, &unqualified).await?.and_then(|name| name.schema);
+        let default_schema = Self::default_schema(tx).await?;
         if let TableChoice::Pattern(pattern) = &mut section.table_choice {
             Arc::make_mut(pattern).default_schema.clone_from(&default_schema);
         }

@@ -29,6 +29,7 @@ mod runs;
 mod search;
 mod shared_upserts;
 mod steps;
+mod templates;
 
 use std::collections::BTreeSet;
 use std::marker::PhantomData;
@@ -54,6 +55,7 @@ pub use self::search::{Findings, Search};
 pub use self::shared_upserts::share_upserts;
 pub use self::steps::{Operation, Step, StepRow};
 use crate::config::{ConfiguredTableMappings, TableSinkConfig};
+pub use crate::ddl::template::CopyPrivileges;
 use crate::origin::{FindRowsByOffset, OffsetKey, ProducedRows, TableWithSourceOffsets};
 use crate::sink::read_tables::TableCache;
 pub use crate::table::behaviour::TableBehaviour;

@@ -8,6 +8,7 @@ use oncesink_engine::{Failure, SinkError, Statements};
 
 use super::members::concerns_one_table;
 use super::read_tables::TableCache;
+use super::templates::OpenedTemplates;
 use super::{Database, TableSink};
 use crate::batch::encode::SinkMappings;
 use crate::config::{TableMappingSection, TableSinkConfig, WriteMode};
@@ -87,7 +88,7 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
         topic: &str,
         before: Option<&TableCache<D>>,
     ) -> Result<Vec<TableRoute>, SinkError> {
-        let mut sections = Vec::new();
+        let (mut sections, mut templates) = (Vec::new(), OpenedTemplates::new());
         for (name, mut section) in config.sections(topic) {
             let wrong = |error: String| Failure::configuration(format!("{name}: {error}"));
             if section.write_mode == WriteMode::Skip {
@@ -105,9 +106,12 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
                     || D::hidden_tables(tx, std::slice::from_ref(&vacant)).await?.is_empty())
             {
                 section.requires_primary_key = D::requires_primary_key(tx).await?;
-                sections.push(D::TABLE_FACTORY.map_absent_table(section, vacant).map_err(wrong)?);
+                let route = self.open_missing_table(tx, topic, section, vacant, &mut templates).await?;
+                sections.push(route.map_err(wrong)?);
             } else {
-                sections.push(self.open_mapping(tx, &name, topic, section, before).await?.into());
+                let mapping = self.open_mapping(tx, &name, topic, section, before).await?;
+                Self::refuse_written_template(tx, &mapping).await?;
+                sections.push(mapping.into());
             }
         }
 
@@ -153,6 +157,18 @@ impl<D: Database, C> TableSink<D, C> {
             }
             table
         };
+        self.compile_mapping(tx, name, section, table).await
+    }
+
+    /// Prepares the expressions of a mapping, and compiles it against a table.
+    pub(super) async fn compile_mapping(
+        &mut self,
+        tx: &mut D::Tx,
+        name: &str,
+        section: TableMappingSection,
+        table: Arc<dyn Table>,
+    ) -> Result<Mapping, SinkError> {
+        let wrong = |error: String| Failure::configuration(format!("{name}: {error}"));
 
         let mut expressions = Vec::new();
         for expression in ParsedExpression::all(&section, &*table, D::DIALECT).map_err(wrong)? {

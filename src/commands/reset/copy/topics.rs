@@ -6,6 +6,7 @@ use std::sync::Arc;
 use oncesink::command_hints;
 use oncesink::config::SinkSection;
 use oncesink::internal::command_hints::quoted;
+use oncesink::internal::store::StoredSinkName;
 use oncesink::internal::store::copies::{OriginalOffsets, is_mirrored_name, start_command};
 use oncesink::internal::store::halts::{HaltKind, NeededReset};
 use oncesink::store::TopicIdentity;
@@ -199,7 +200,9 @@ impl Pairing<'_> {
                     "{original}/{partition} has no valid offset. Run status with the old configuration"
                 )));
             }
-            if let Some(stored) = row.sink.as_deref().filter(|stored| **stored != *copy.target) {
+            if let Some(stored) =
+                row.sink.as_deref().filter(|stored| !StoredSinkName::is_continued(stored, &copy.target))
+            {
                 return Err(self.refuse(format!(
                     "the offsets of {original} belong to {stored:?}, but this configuration writes {} to {:?}. \
                      Keep the sink's name, and set the option table so that the copy fills the same table. If you have \

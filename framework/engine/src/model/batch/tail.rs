@@ -21,8 +21,8 @@ pub(super) struct SliceLead {
     pub(super) is_from_beginning: bool,
     /// The timestamp of the previous record, if that was read and has one.
     previous_timestamp: Option<i64>,
-    /// The previous record, if it has the same key as the first one and a gap lies between them. Its bytes
-    /// are in the slice's arena.
+    /// The previous record, if it has the same key as the first one, and that is a tombstone or follows a
+    /// gap. Its bytes are in the slice's arena.
     pub(super) previous: Option<RecordEntry>,
 }
 
@@ -86,7 +86,7 @@ impl SliceBuilder {
     fn set_lead(&mut self, lead: SliceLead, previous: Option<Record<'_>>) {
         self.slice.lead = SliceLead { previous: None, ..lead };
 
-        let first = self.slice.record(0).filter(Record::follows_gap);
+        let first = self.slice.record(0).filter(|first| first.value().is_none() || first.follows_gap());
         let previous = previous.filter(|previous| first.is_some_and(|first| first.key() == previous.key()));
         let Some(previous) = previous else { return };
 
@@ -170,9 +170,9 @@ impl<'a> Record<'a> {
         !self.slice.is_uncompacted.load(Ordering::Relaxed) && self.follows_gap()
     }
 
-    /// Returns the last record before the [gap](Self::follows_gap), if it is known and has the same key. It
-    /// may have been skipped or bad.
-    pub fn same_key_before_gap(&self) -> Option<Record<'a>> {
+    /// Returns the record before a tombstone or before a [gap](Self::follows_gap), if it is known and has the
+    /// same key. It may have been skipped or bad.
+    pub fn previous_with_same_key(&self) -> Option<Record<'a>> {
         let slice = self.slice;
         let previous = slice.view(slice.entry_before(self.offset).or(slice.lead.previous.as_ref())?);
         (previous.key() == self.key()).then_some(previous)
@@ -204,7 +204,7 @@ mod tests {
 
             let slice = tail.finish(builder);
             for record in (0..slice.len()).filter_map(|index| slice.record(index)) {
-                let previous = record.same_key_before_gap().filter(|previous| {
+                let previous = record.previous_with_same_key().filter(|previous| {
                     previous.value() == Some(b"v") && previous.headers().bytes().count() == 1
                 });
                 found.push(record.follows_gap().then(|| previous.map(|previous| previous.offset())));

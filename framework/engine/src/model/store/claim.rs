@@ -139,6 +139,9 @@ impl Refusal {
         if what == Self::CLUSTER && is_same_cluster(stored, here) {
             return None;
         }
+        if what == Self::SINK && StoredSinkName::is_continued(stored, here) {
+            return None;
+        }
         Some(Self { what, stored: stored.to_owned(), here: here.to_owned(), fence: None })
     }
 }

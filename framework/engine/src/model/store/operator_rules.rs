@@ -6,7 +6,7 @@
 use std::fmt;
 
 use super::StoredState;
-use crate::model::error::Failure;
+use crate::model::error::{Failure, Reason};
 use crate::model::position::{StartPolicy, after};
 use crate::model::record::TopicPartition;
 use crate::model::store::TopicIdentity;
@@ -312,6 +312,17 @@ pub fn skipped(place: &TopicPartition, expect: i64, row: &LockedRow) -> Result<O
 /// [`waits_at_record`] reads it in the process that runs `skip`, so it must not be reworded.
 pub(crate) fn waiting_at(offset: i64) -> String {
     format!("waiting at offset {offset}: ")
+}
+
+/// Like [`waiting_at`], for a record whose table is missing. [`missing_table_of`] reads it.
+pub(crate) fn waiting_for_table_at(offset: i64) -> String {
+    format!("{}{}: ", waiting_at(offset), Reason::MissingTable.code())
+}
+
+/// Returns the message about the table for which a partition waits at its stored offset. It is the same for
+/// all partitions that wait for that table.
+pub fn missing_table_of(offset: i64, state_reason: &str) -> Option<&str> {
+    state_reason.strip_prefix(&waiting_for_table_at(offset))
 }
 
 /// Whether a blocked partition is retrying the record at its stored offset. An operator may skip that record.

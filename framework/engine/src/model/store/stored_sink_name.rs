@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use crate::model::members::has_pattern;
 use crate::model::tables::target_tables;
 use crate::util::names;
 
@@ -39,6 +40,25 @@ impl<'s> StoredSinkName<'s> {
         target_tables(self.target)
     }
 
+    /// Returns whether an offset that was stored with one value belongs to a sink that has another one now.
+    /// The values must be equal, except that a table of a pattern may have got a mapping of its own.
+    ///
+    /// The reverse needs a `reset`, which makes that table a member of the pattern.
+    pub fn is_continued(stored: &str, current: &str) -> bool {
+        let is_extended = |(stored, current): (StoredSinkName<'_>, StoredSinkName<'_>)| {
+            let is_known = |table: &str| {
+                stored.has_table(table)
+                    || (!has_pattern(table) && stored.tables().any(|pattern| fits(pattern, table)))
+            };
+            stored.name == current.name
+                && has_pattern(stored.target)
+                && stored.tables().all(|table| current.has_table(table))
+                && current.tables().all(is_known)
+        };
+        stored == current
+            || StoredSinkName::parse(stored).zip(StoredSinkName::parse(current)).is_some_and(is_extended)
+    }
+
     /// Says how a later value differs from this one, as in `adds public.refunds`. Returns `None` if both have
     /// only one table, or differ only in the order of their tables.
     pub fn changes_in(self, later: Self) -> Option<String> {
@@ -63,6 +83,13 @@ impl<'s> StoredSinkName<'s> {
     }
 }
 
+/// Returns whether some values of its placeholders turn a pattern into this name.
+fn fits(pattern: &str, name: &str) -> bool {
+    let Some((prefix, rest)) = pattern.split_once("${") else { return pattern == name };
+    let Some(((_, rest), name)) = rest.split_once('}').zip(name.strip_prefix(prefix)) else { return false };
+    name.char_indices().any(|(at, last)| fits(rest, &name[at + last.len_utf8()..]))
+}
+
 impl fmt::Display for StoredSinkName<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{SEPARATOR}{}", self.name, self.target)
@@ -82,6 +109,27 @@ mod tests {
         assert!(stored.has_table("public.orders") && !stored.has_table("orders"));
         assert_eq!(stored.to_string(), text);
         assert_eq!(StoredSinkName::parse("shop"), None);
+    }
+
+    #[test]
+    fn only_a_table_of_a_pattern_can_be_added_without_a_reset() {
+        for (stored, current, expected) in [
+            ("s: p.ev_${value.type}", "s: p.ev_${value.type}, p.ev_paid", true),
+            (
+                "s: t_${header.t|lower}.orders, p.log",
+                "s: p.log, t_${header.t|lower}.orders, t_a.orders",
+                true,
+            ),
+            ("s: p.ev_${value.type}", "s: p.ev_${value.type}, p.ev_", false),
+            ("s: p.ev_${value.type}", "s: p.ev_${value.type}, p.payments", false),
+            ("s: p.ev_${value.type}", "s: p.ev_${value.type}, p.ev_${value.type}_lines", false),
+            ("s: p.ev_${value.type}", "other: p.ev_${value.type}, p.ev_paid", false),
+            ("s: p.ev_${value.type}", "s: p.ev_paid", false),
+            ("s: p.ev_${value.type}, p.ev_paid", "s: p.ev_${value.type}", false),
+            ("s: p.a, p.b", "s: p.b, p.a", false),
+        ] {
+            assert_eq!(StoredSinkName::is_continued(stored, current), expected, "{stored} to {current}");
+        }
     }
 
     #[test]

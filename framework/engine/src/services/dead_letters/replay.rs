@@ -34,8 +34,8 @@ use crate::model::record::TopicPartition;
 use crate::model::recorded_keys::check_keys;
 use crate::model::settings::SinkSettings;
 use crate::model::sink::Sink;
-use crate::model::store::Store;
 use crate::model::store::built_in;
+use crate::model::store::{Store, StoredSinkName};
 use crate::model::tables::{self, TablePreparation};
 use crate::runtime::erased::{
     EarlierSink, ErasedConfig, ErasedConnector, ErasedHandle, ErasedStore, OpenSink,
@@ -273,7 +273,8 @@ impl<'r> DeadLetterReplay<'r> {
         let Some(history) = history.filter(|_| is_read) else { return Ok(None) };
         let sink = self.sink(place).await?;
         let identity = self.settings.stored_target_name(&sink.target(&place.topic));
-        let is_ours = history.sink.as_deref().is_none_or(|stored| stored == &*identity);
+        let is_ours =
+            history.sink.as_deref().is_none_or(|stored| StoredSinkName::is_continued(stored, &identity));
         Ok(is_ours.then(|| PartitionReplay {
             place: place.clone(),
             sink,

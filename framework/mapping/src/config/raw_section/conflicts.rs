@@ -86,6 +86,15 @@ impl RawSection {
 
         first_conflict([
             (
+                self.create && self.create_like.is_some(),
+                "create and create_like cannot be used together, because a new table gets its columns either \
+                 from a schema or from the template; remove one of them",
+            ),
+            (
+                self.create_like.is_some() && (sql || write_mode == WriteMode::Skip),
+                "create_like needs a table, so it cannot be used with sql or mode = \"skip\"; remove it",
+            ),
+            (
                 computes && sql,
                 "a parameter of a statement cannot have an expression; write the expression into the statement",
             ),

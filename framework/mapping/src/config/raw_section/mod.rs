@@ -4,6 +4,7 @@ mod conflicts;
 mod mode_rules;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use oncesink_engine::config::Located;
 use serde::Deserialize;
@@ -19,6 +20,7 @@ use super::{
 use crate::config::naming::FieldNaming;
 use crate::config::router::RegexRouter;
 use crate::config::table_pattern::TableChoice;
+use crate::config::template::TableName;
 use crate::convert::options::{EpochUnitOption, JdbcSink};
 use crate::decode::csv::{CsvFormat, CsvHeaderPolicy};
 use crate::decode::text::TextFormat;
@@ -121,6 +123,7 @@ pub(super) struct RawSection {
     unknown_fields: Option<UnknownFieldsOption>,
     #[serde(default)]
     create: bool,
+    create_like: Option<String>,
     zone: Option<String>,
     by_name: Option<bool>,
     #[serde(default)]
@@ -337,7 +340,9 @@ impl TryFrom<RawSection> for TableMappingSection {
             has_harmless_triggers: written.harmless_triggers,
             accepted_in_copy: written.accept_in_copy,
             source_cascades: written.source_cascades,
-            creates: written.create,
+            creates: written.create || written.create_like.is_some(),
+            create_like: written.create_like.as_deref().map(template_name).transpose()?,
+            mapped_names: Arc::default(),
             requires_primary_key: false,
             written_tables: Vec::new(),
             is_read_only: false,
@@ -371,6 +376,18 @@ fn tombstone_action(
         None if mode.folds() => (Some(TombstoneAction::Tombstone), None),
         None => (Some(TombstoneAction::None), None),
     }
+}
+
+/// Parses the option `create_like`.
+fn template_name(text: &str) -> Result<TableName, String> {
+    let (schema, table) = text.split_once('.').map_or((None, text), |(schema, table)| (Some(schema), table));
+    if schema == Some("") || table.is_empty() || table.contains('.') || text.contains("${") {
+        return Err(format!(
+            "create_like = {text:?} must be the name of one table, without placeholders; write for instance \
+             \"template.orders\""
+        ));
+    }
+    Ok(TableName { schema: schema.map(str::to_owned), table: table.to_owned() })
 }
 
 /// Returns the field names of the option `rows`, which must be a path in the record's value.

@@ -54,6 +54,7 @@ async fn a_delete_waits_for_the_grant_of_a_hidden_table_on_mysql() {
 async fn a_pattern_whose_deletes_name_no_table_is_refused() {
     for options in [
         "table = 'ev_${value.type}', mode = 'upsert', delete = 'tombstone'",
+        "table = 'ev_${schema}', mode = 'upsert', delete = 'tombstone'",
         "table = 'ev_${value.after.type}', format = 'debezium'",
     ] {
         let pipeline = with_tables::<Sqlite>(1, &format!("table = {{ {options} }}"), &[]).await;
@@ -88,4 +89,46 @@ async fn change_events_name_their_source_table() {
     pipeline.run_until_end().await;
     assert_eq!((ids(&pipeline, "ev_a").await, ids(&pipeline, "ev_b").await), ("2".into(), "1".into()));
     pipeline.cli("verify").await.assert_success();
+}
+
+fn flattened(id: i32, is_deleted: bool, mut fields: Value) -> Record {
+    (fields["id"], fields["__deleted"]) = (json!(id), json!(is_deleted.to_string()));
+    after_change(id).value(fields.to_string())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn flattened_events_name_their_source_table() {
+    for field in ["__table", "__source_table"] {
+        let lines = format!("table = {{ table = 'ev_${{value.{field}}}', format = 'debezium' }}");
+        let pipeline = with_tables::<Sqlite>(1, &lines, &["ev_a", "ev_b"]).await;
+        let event = |table: &str, is_deleted| flattened(1, is_deleted, json!({ field: table }));
+        send(&pipeline, [event("a", false), event("b", false), event("a", true), after_change(1)]).await;
+        pipeline.run_until_end().await;
+        assert_eq!((ids(&pipeline, "ev_a").await, ids(&pipeline, "ev_b").await), ("".into(), "1".into()));
+
+        // Such a source would signal its deletes only with tombstones.
+        send_values(&pipeline, [json!({ "id": 2, field: "a" })]).await;
+        pipeline.cli("run --until-end").await.assert_failure(4, "a flattened event without __deleted");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_tombstone_without_its_header_is_skipped_only_directly_after_its_delete() {
+    for rows in [1, 100] {
+        let lines = format!(
+            "on_bad_record = 'dead-letter'\nbad_records_max = 'none'\nbatch.rows = {rows}
+             table = {{ table = 'ev_${{header.__table}}', format = 'debezium' }}"
+        );
+        let pipeline = with_tables::<Sqlite>(1, &lines, &["ev_a"]).await;
+        let event = |id, is_deleted| flattened(id, is_deleted, json!({})).header("__table", Some(b"a"));
+
+        let after_its_delete = [event(1, false), event(1, true), after_change(1)];
+        let after_others = [event(2, false), after_change(2), event(3, true), after_change(2)];
+        send(&pipeline, after_its_delete.into_iter().chain(after_others)).await;
+        pipeline.cli("run --until-end").await;
+
+        assert_eq!(letters(&pipeline).await, "4:unknown_record 6:unknown_record");
+        assert_eq!(ids(&pipeline, "ev_a").await, "2");
+        pipeline.cli("verify").await.assert_success();
+    }
 }

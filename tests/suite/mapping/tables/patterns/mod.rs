@@ -1,13 +1,16 @@
 //! Tables that a field or a header of the record names.
 
+mod advice;
 mod deletes;
 mod guards;
 mod lists;
 mod load;
 mod missing;
 mod names;
+mod recipes;
 mod restarts;
 mod shards;
+mod templates;
 
 use super::*;
 
@@ -37,6 +40,37 @@ async fn send<H: TestDatabase>(pipeline: &TestPipeline<H>, records: impl IntoIte
 
 async fn ids<H: TestDatabase>(pipeline: &TestPipeline<H>, table: &str) -> String {
     rows(pipeline, &format!("\"{table}\""), "id").await
+}
+
+/// Sends records with these values to the first partition.
+async fn send_values<H: TestDatabase>(pipeline: &TestPipeline<H>, values: impl IntoIterator<Item = Value>) {
+    send(pipeline, values.into_iter().map(|value| Record::to(0).value(value.to_string()))).await;
+}
+
+/// Runs a command that prints SQL, and then that SQL, which it returns.
+async fn run_sql_of<H: TestDatabase>(pipeline: &TestPipeline<H>, command: &str) -> String {
+    let sql = pipeline.cli(command).await.assert_success();
+    pipeline.schema.execute(&sql).await;
+    sql
+}
+
+/// Returns a prefix for the names of further schemas, which the sink may create and write.
+async fn schema_prefix<H: TestDatabase>(pipeline: &TestPipeline<H>) -> String {
+    let prefix = oncesink_test_support::unique("t") + "_";
+    if H::KIND == "mysql" {
+        let account = pipeline.schema.texts("SELECT substring_index(current_user(), '@', 1)").await.remove(0);
+        pipeline.schema.execute_as_root(&format!("GRANT ALL ON `{prefix}%`.* TO {account}")).await;
+    }
+    prefix
+}
+
+/// Returns the type of a column that can collect fields.
+fn json_type<H: TestDatabase>() -> &'static str {
+    if H::KIND == "postgres" { "jsonb" } else { "json" }
+}
+
+fn of_tenant(tenant: &str, record: Record) -> Record {
+    record.header("tenant", Some(tenant.as_bytes()))
 }
 
 /// Returns the offset and the code of each dead letter that is new.

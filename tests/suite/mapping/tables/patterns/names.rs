@@ -113,3 +113,24 @@ async fn each_value_of_a_record_names_its_own_table() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_part_of_the_name_of_the_schema_names_the_table() {
+    let lines =
+        "on_bad_record = 'dead-letter'\ntable = { table = 'ev_${schema[-1]|snake-case}', create = true }";
+    let pipeline = with_tables::<Sqlite>(1, lines, &[]).await;
+    let named = |name: &str, id: i32| {
+        let mut schema = structure(&[("id", json!("int32"))]);
+        schema["name"] = json!(name);
+        json!({ "schema": schema, "payload": { "id": id } })
+    };
+    send_values(&pipeline, [named("harbour.FeePaid", 1), named("Left", 2), json!({ "id": 3 })]).await;
+    pipeline.cli("run --until-end").await;
+
+    assert_eq!(
+        (ids(&pipeline, "ev_fee_paid").await, ids(&pipeline, "ev_left").await),
+        ("1".into(), "2".into())
+    );
+    assert_eq!(letters(&pipeline).await, "2:unknown_record");
+    pipeline.cli("verify").await.assert_success();
+}

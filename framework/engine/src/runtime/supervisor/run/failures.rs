@@ -3,10 +3,10 @@
 use std::time::Instant;
 
 use crate::config::SinkConfig;
-use crate::model::error::BadRecord;
+use crate::model::error::{BadRecord, Reason};
 use crate::model::record::TopicPartition;
 use crate::model::store::halts::REFUSED;
-use crate::model::store::operator_rules::waiting_at;
+use crate::model::store::operator_rules::{waiting_at, waiting_for_table_at};
 use crate::runtime::metrics::emit;
 use crate::runtime::supervisor::live::LiveSink;
 use crate::runtime::supervisor::stalls::StallCause;
@@ -88,12 +88,14 @@ fn report_read_error(place: &TopicPartition, reason: &str, live: &LiveSink) {
 fn report_retried_record(bad: &BadRecord, sink_name: &str, live: &LiveSink) {
     let BadRecord { place, offset, message, .. } = bad;
     let skip = command_hints::command(format!("skip {sink_name} {place} --expect {offset} --reason \"...\""));
-    let reason = format!(
-        "{}{message}. The sink keeps trying. To skip the record, which loses it, run: {skip}",
-        waiting_at(*offset)
-    );
+    let outlook = format!(". The sink keeps trying. To skip the record, which loses it, run: {skip}");
 
-    live.raise_stall(place.into(), StallCause::Table, &format!("offset {offset}"), &reason, "");
+    // Many partitions can wait for one table, and `status` combines them only if their reasons are equal.
+    let (reason, outlook) = match bad.reason {
+        Reason::MissingTable => (waiting_for_table_at(*offset) + message, outlook),
+        _ => (format!("{}{message}{outlook}", waiting_at(*offset)), String::new()),
+    };
+    live.raise_stall(place.into(), StallCause::Table, &format!("offset {offset}"), &reason, &outlook);
 }
 
 /// Adds to a halt's reason the query that lists the rows of truncated records. The operator has to decide
