@@ -104,7 +104,7 @@ impl MappingCheck<'_> {
                     self.describe_fields(&account, known, fields),
                 ]
             }
-            (all, bad) => vec![format!("{} sampled, {bad} of them bad", counted(all, "record"))],
+            (all, _) => vec![format!("{} sampled, {}", counted(all, "record"), causes.describe_unwritten())],
         };
         summary.extend((causes.bad_records == 0).then(|| context.output.list(outlook.way.split("; "), "; ")));
         let summary = [Vec::from_iter(self.schemas_used(&records)), summary].concat().join("; ");
