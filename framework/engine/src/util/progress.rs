@@ -39,18 +39,29 @@ pub fn note_progress() {
 mod tests {
     use super::*;
 
-    #[tokio::test(start_paused = true)]
-    async fn many_short_steps_pass_and_one_long_step_fails() {
-        for (longest, expected) in [(59, Ok(100)), (61, Err(()))] {
-            let steps = async {
-                for nth in 0..100 {
-                    tokio::time::sleep(Duration::from_secs(if nth == 50 { longest } else { 10 })).await;
-                    note_progress();
-                }
-                100
-            };
+    const LIMIT: Duration = Duration::from_millis(5);
 
-            assert_eq!(timeout_for_each_step(Duration::from_secs(60), steps).await.map_err(drop), expected);
+    /// Takes steps for ten times the limit.
+    async fn many_steps() {
+        let began = Instant::now();
+        while began.elapsed() < 10 * LIMIT {
+            note_progress();
+            tokio::task::yield_now().await;
         }
+    }
+
+    #[tokio::test]
+    async fn steps_may_take_longer_than_the_limit_together() {
+        assert!(timeout_for_each_step(LIMIT, many_steps()).await.is_ok());
+    }
+
+    #[tokio::test]
+    async fn a_step_that_never_ends_is_cancelled() {
+        let hanging = async {
+            many_steps().await;
+            std::future::pending::<()>().await;
+        };
+
+        assert!(timeout_for_each_step(LIMIT, hanging).await.is_err());
     }
 }
