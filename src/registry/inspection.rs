@@ -79,8 +79,8 @@ impl dyn AnyConnector + '_ {
         Ok(topics.iter().map(|topic| (Arc::clone(topic), opened.target(topic))).collect())
     }
 
-    /// Does the same as [`Self::targets`] with the members of patterns, and also returns the warnings about the
-    /// tables.
+    /// Does the same as [`Self::targets`] with the members of patterns, and also returns the warnings about
+    /// the tables.
     pub(crate) async fn inspect(
         &self,
         sink: &SinkSection,

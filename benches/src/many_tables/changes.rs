@@ -7,8 +7,8 @@ pub(super) const TABLES: usize = 30;
 /// How the records reach their tables.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Layout {
-    /// Each table has 30 columns and a topic of Debezium's events. A third of them create a row, 5 % delete one,
-    /// and the others update one.
+    /// Each table has 30 columns and a topic of Debezium's events. A third of them create a row, 5 % delete
+    /// one, and the others update one.
     Copy,
     /// One topic has inserts into tables of 8 columns, and a field names the table.
     Pattern,

@@ -1,8 +1,9 @@
 //! Measures what a sink with 30 tables costs the database, in a backlog and at 200 records a second.
 //!
-//! A first run of the sink shows which records share a transaction. The baseline writes the same records in the
-//! same transactions, with one prepared statement for each table and operation. A figure is the server's CPU
-//! time for the sink divided by that for the baseline. The notes add the round trips, and the runs at a distance.
+//! A first run of the sink shows which records share a transaction. The baseline writes the same records in
+//! the same transactions, with one prepared statement for each table and operation. A figure is the server's
+//! CPU time for the sink divided by that for the baseline. The notes add the round trips, and the runs at a
+//! distance.
 //!
 //! The sink has written to each table before a measurement begins, so reading the definitions is not counted.
 

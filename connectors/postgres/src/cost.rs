@@ -1,8 +1,8 @@
 //! Decides for each run of a batch whether it gets statements of its own or goes into a block.
 //!
 //! A statement costs a round trip. A block needs a fixed number of round trips, but the server compiles it
-//! anew in each transaction, and executes a statement for each row. This module finds the choice for which the
-//! sum of the server's work and the waiting is lowest.
+//! anew in each transaction, and executes a statement for each row. This module finds the choice for which
+//! the sum of the server's work and the waiting is lowest.
 //!
 //! All costs are in microseconds. They are estimates from Postgres 15, and leave out the work that both ways
 //! have in common. The benchmarks `copy_backlog`, `copy_steady` and `pattern_*` show their effect.

@@ -121,7 +121,8 @@ impl EncodedBatch {
         plan
     }
 
-    /// `statements` has an entry for each run. The rows of a run without statements are written one at a time.
+    /// `statements` has an entry for each run. The rows of a run without statements are written one at a
+    /// time.
     fn add_runs(&mut self, runs: &[Run<'_>], statements: Vec<Option<Vec<WriteStatement>>>) {
         let mut block = BlockBuilder::default();
         for (run, statements) in runs.iter().zip(statements) {
@@ -240,8 +241,8 @@ fn choose_statements(
 
 /// Returns whether a run gets statements whatever they cost, if it can have any.
 ///
-/// A statement can leave gaps in a sequence where a block would not. The distance must not change an ID, so only
-/// the shape of the batch decides whether that is accepted.
+/// A statement can leave gaps in a sequence where a block would not. The distance must not change an ID, so
+/// only the shape of the batch decides whether that is accepted.
 fn needs_statement(run: &Run<'_>, attempt: Attempt, is_short_batch: bool) -> bool {
     let accepts_gaps = || run.rows.len() >= LARGE_GROUP_ROWS || (is_short_batch && admit_columns(run));
 

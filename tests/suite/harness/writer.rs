@@ -45,8 +45,8 @@ pub(crate) struct Settings<'s> {
     pub(crate) partitions: i32,
 }
 
-/// The round trip that a Postgres store assumes. It decides whether a run of rows gets its own statement or goes
-/// into a block, and must never change a row.
+/// The round trip that a Postgres store assumes. It decides whether a run of rows gets its own statement or
+/// goes into a block, and must never change a row.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Distance {
     Near,

@@ -64,8 +64,8 @@ impl Tables {
         Self { writer, naming, count, next_id: 0 }
     }
 
-    /// Writes a record to each table, with the JSON members that `members` returns for it. Returns the number of
-    /// bad records.
+    /// Writes a record to each table, with the JSON members that `members` returns for it. Returns the number
+    /// of bad records.
     async fn write(&mut self, members: impl Fn(usize) -> &'static str) -> usize {
         self.next_id += 1;
         let message = |table| Message {
@@ -186,8 +186,8 @@ async fn a_new_label_is_accepted_although_its_table_is_unaltered() {
     }
 }
 
-/// The first failure is about `t0`. Only the repeated batch shows that the default for `t1` has changed too, which
-/// its fingerprint does not cover.
+/// The first failure is about `t0`. Only the repeated batch shows that the default for `t1` has changed too,
+/// which its fingerprint does not cover.
 #[tokio::test]
 async fn a_kept_table_is_read_again_before_a_second_failure_is_believed() {
     let schema = Schema::make("many_tables").await;

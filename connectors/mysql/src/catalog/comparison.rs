@@ -118,7 +118,8 @@ fn has_same_creation(table: &Table, rows: &[&MySqlRow]) -> Result<bool, sqlx::Er
     Ok(creation_in(rows.first().copied())? == table.created)
 }
 
-/// Returns for each table whether it has been altered or dropped, or `None` if it was read from another server.
+/// Returns for each table whether it has been altered or dropped, or `None` if it was read from another
+/// server.
 pub(crate) async fn altered_tables(tx: &mut Tx, tables: &[&Table]) -> Result<Option<Vec<bool>>, sqlx::Error> {
     if tables.iter().any(|table| table.server.as_ref() != Some(tx.server())) {
         return Ok(None);

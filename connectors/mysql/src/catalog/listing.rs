@@ -12,8 +12,8 @@ use sqlx::mysql::MySqlRow;
 
 use super::Table;
 
-/// Tables share a query if there are at least this many. The number depends on the size of their database, which
-/// can be larger than the account sees.
+/// Tables share a query if there are at least this many. The number depends on the size of their database,
+/// which can be larger than the account sees.
 const SHARING_MIN: RangeInclusive<usize> = 3..=16;
 /// The most tables that share a query.
 const SHARING_MAX: usize = 250;
@@ -78,7 +78,8 @@ impl<'t> TableGroup<'t> {
         tables.len() >= *SHARING_MIN.start()
     }
 
-    /// Divides some tables of one database. `database_size` is the number of all its tables, if that is known.
+    /// Divides some tables of one database. `database_size` is the number of all its tables, if that is
+    /// known.
     pub(super) fn all(tables: &[&'t Table], database_size: Option<usize>) -> impl Iterator<Item = Self> {
         let (fewest, most) = SHARING_MIN.into_inner();
         let sharing_min = database_size.map_or(most, |size| most.min(fewest + size / NAMES_FOR_A_QUERY));

@@ -215,8 +215,8 @@ pub(super) fn grantee(account: &str) -> String {
     account.split('@').map(quote::identifier).collect::<Vec<_>>().join("@")
 }
 
-/// Returns a statement that affects no rows, but locks a table's metadata until the end of the transaction. If
-/// the account may not read the table, it is an EXPLAIN of an INSERT.
+/// Returns a statement that affects no rows, but locks a table's metadata until the end of the transaction.
+/// If the account may not read the table, it is an EXPLAIN of an INSERT.
 pub(super) fn metadata_lock(table: &Table) -> Command<'static> {
     let name = table.sql();
     Command::new(match table.readable {

@@ -31,9 +31,9 @@ pub(super) const SERVER_START: &str = "EXTRACT(EPOCH FROM pg_catalog.pg_postmast
 /// Replacing a trigger's function rewrites its row in `pg_proc`. Another partition with the same triggers
 /// changes nothing.
 ///
-/// A column counts by the transaction that last wrote its row in `pg_attribute`. Any change of its name, type,
-/// collation, default or other property rewrites that row, and printing them all would take twice as long as
-/// the rest of the query.
+/// A column counts by the transaction that last wrote its row in `pg_attribute`. Any change of its name,
+/// type, collation, default or other property rewrites that row, and printing them all would take twice as
+/// long as the rest of the query.
 ///
 /// Unique indexes, collations and cascading foreign keys decide which rows a key selects, and in which order
 /// they must be written. An index counts by its definition, because REINDEX CONCURRENTLY changes its OID, and
@@ -118,8 +118,8 @@ impl TableFingerprint {
     }
 }
 
-/// Returns the current fingerprints of these tables, with the sizes of the `measured` ones. Dropped tables are
-/// left out.
+/// Returns the current fingerprints of these tables, with the sizes of the `measured` ones. Dropped tables
+/// are left out.
 pub(crate) async fn fingerprints(
     tx: &mut Tx,
     oids: &[Oid],
@@ -130,7 +130,8 @@ pub(crate) async fn fingerprints(
     rows.iter().map(|row| Ok((row.try_get("oid")?, TableFingerprint::from_row(row)?))).collect()
 }
 
-/// Returns for each table whether it has been altered or dropped, or `None` if it was read from another server.
+/// Returns for each table whether it has been altered or dropped, or `None` if it was read from another
+/// server.
 pub(crate) async fn altered_tables(tx: &mut Tx, tables: &[&Table]) -> Result<Option<Vec<bool>>, sqlx::Error> {
     tx.disable_jit().await?;
     let now = fingerprints(tx, &Vec::from_iter(tables.iter().map(|table| table.oid)), &[]).await?;

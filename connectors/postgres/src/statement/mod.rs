@@ -108,8 +108,8 @@ pub(crate) fn has_sequences_to_spare(run: &Run<'_>) -> bool {
         && !lookup::sequences_to_spare(table_changes, &stored()).is_empty()
 }
 
-/// Returns the statements for a whole run, or `None` if it can only be written row by row. `may_leave_gaps` says
-/// whether they may draw numbers from a 64-bit sequence that single rows would spare.
+/// Returns the statements for a whole run, or `None` if it can only be written row by row. `may_leave_gaps`
+/// says whether they may draw numbers from a 64-bit sequence that single rows would spare.
 pub(crate) fn for_run(run: &Run<'_>, may_leave_gaps: bool) -> Option<Vec<WriteStatement>> {
     let table = &*run.step.table_changes.table;
     let operation = run.step.operation;

@@ -10,8 +10,8 @@ use sqlx::postgres::types::Oid;
 
 use super::Tx;
 
-/// The number of prepared statements that a session keeps. It suffices for the upserts and deletes of more than
-/// a hundred tables. A statement with 30 columns takes about 80 kB of the server's memory.
+/// The number of prepared statements that a session keeps. It suffices for the upserts and deletes of more
+/// than a hundred tables. A statement with 30 columns takes about 80 kB of the server's memory.
 pub(crate) const KEPT_STATEMENTS_MAX: usize = 256;
 
 /// A table may grow by this many bytes beyond twice its size, because scanning them takes almost no time.

@@ -134,8 +134,9 @@ pub trait Sink<S: Store>: Sized + Send + Sync + 'static {
         Self::open(config, topics, tx).await
     }
 
-    /// Creates a replacement for this sink after a failure. It is open for `topics`, and may stay open for other
-    /// topics. It reads the `doubted` tables again, and may keep the definition of any other that is unaltered.
+    /// Creates a replacement for this sink after a failure. It is open for `topics`, and may stay open for
+    /// other topics. It reads the `doubted` tables again, and may keep the definition of any other that is
+    /// unaltered.
     #[doc(hidden)]
     async fn reopen(
         &self,

@@ -12,7 +12,8 @@ tokio::task_local! {
     static STEP_BEGAN: Cell<Instant>;
 }
 
-/// Works like [`tokio::time::timeout`], but the time starts again whenever the future calls [`note_progress`].
+/// Works like [`tokio::time::timeout`], but the time starts again whenever the future calls
+/// [`note_progress`].
 pub(crate) async fn timeout_for_each_step<T>(
     limit: Duration,
     future: impl Future<Output = T>,
@@ -30,7 +31,8 @@ pub(crate) async fn timeout_for_each_step<T>(
     STEP_BEGAN.scope(Cell::new(Instant::now()), steps).await
 }
 
-/// Says that the database has answered for one of possibly many tables. It has no effect without a time limit.
+/// Says that the database has answered for one of possibly many tables. It has no effect without a time
+/// limit.
 pub fn note_progress() {
     let _ = STEP_BEGAN.try_with(|began| began.set(Instant::now()));
 }

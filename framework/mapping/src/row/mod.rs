@@ -204,8 +204,8 @@ impl<'b> RowBuilder<'b> {
 
     /// Reads the fields of a step's row, turns them into cells, and notes the doubts about those.
     ///
-    /// For most mappings, most phases only test an empty list. They are always inlined, because the calls would
-    /// cost more than that.
+    /// For most mappings, most phases only test an empty list. They are always inlined, because the calls
+    /// would cost more than that.
     #[inline(always)]
     fn fill(&mut self, step: &RowStep<'_, 'b>) -> RecordResult {
         let mapping = step.mapping;

@@ -43,8 +43,8 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
             (sink.statements, sink.calls_procedure) = (earlier.statements, earlier.calls_procedure);
         }
 
-        // Start with the new topics, whose tables must be read anyway, so that the sink never holds both an old
-        // and a new definition of one table.
+        // Start with the new topics, whose tables must be read anyway, so that the sink never holds both an
+        // old and a new definition of one table.
         let earlier_routes = |topic: &str| earlier?.mappings.by_topic.get(topic);
         let mut found = Vec::from_iter(topics.iter().map(|topic| (topic, Vec::new())));
         for (topic, sections) in found.iter_mut().filter(|(topic, _)| earlier_routes(topic).is_none()) {
@@ -79,8 +79,8 @@ impl<D: Database, C: TableSinkConfig> TableSink<D, C> {
         Ok(Self { mappings: TopicMappings::new(mappings), ..sink })
     }
 
-    /// Compiles the mappings that the configuration has for a topic. Their tables are read, unless they are in
-    /// `before`.
+    /// Compiles the mappings that the configuration has for a topic. Their tables are read, unless they are
+    /// in `before`.
     async fn open_topic(
         &mut self,
         tx: &mut D::Tx,

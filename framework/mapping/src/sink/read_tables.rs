@@ -1,5 +1,5 @@
-//! Caches the table definitions that a sink has read from the catalog, so that opening it again reads only the
-//! tables that are new or outdated.
+//! Caches the table definitions that a sink has read from the catalog, so that opening it again reads only
+//! the tables that are new or outdated.
 //!
 //! Invariant: a topic's table is read when its first records arrive. It is then also read again for every
 //! other section that writes to it, because reading a table is what validates a section.

@@ -1,8 +1,8 @@
 //! Opens a table sink again after a failure, and reads only the tables that may have changed.
 //!
 //! The database compares all open tables with their descriptions at once. That comparison does not cover
-//! everything, such as the labels of an enum or the privileges on a column. The engine therefore also names the
-//! tables that the failure was about, and those are read in any case.
+//! everything, such as the labels of an enum or the privileges on a column. The engine therefore also names
+//! the tables that the failure was about, and those are read in any case.
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;

@@ -118,7 +118,8 @@ pub trait SinkFacts: Send + Sync {
         None
     }
 
-    /// Returns whether a sink that was [opened again](crate::Sink::reopen) for other topics has kept this one.
+    /// Returns whether a sink that was [opened again](crate::Sink::reopen) for other topics has kept this
+    /// one.
     fn is_open_for(&self, topic: &str) -> bool {
         let _ = topic;
         false

@@ -10,7 +10,8 @@ use crate::runtime::supervisor::stalls::{StallCause, StallScope};
 use crate::util::back_off::back_off;
 use crate::util::progress::timeout_for_each_step;
 
-/// The timeout of one attempt, or of each table if it reads several. It is much longer than the server's own timeouts.
+/// The timeout of one attempt, or of each table if it reads several. It is much longer than the server's own
+/// timeouts.
 const ATTEMPT_MAX: Duration = Duration::from_secs(60);
 
 /// The system that a startup check waits for.

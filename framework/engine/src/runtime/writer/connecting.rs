@@ -13,8 +13,8 @@ use crate::model::store::Store;
 use crate::runtime::erased::{EarlierSink, ErasedHandle};
 use crate::util::progress::timeout_for_each_step;
 
-/// The instance from which a new sink may keep definitions, with the tables that it must read in any case. Without
-/// those, it is only opened for further topics.
+/// The instance from which a new sink may keep definitions, with the tables that it must read in any case.
+/// Without those, it is only opened for further topics.
 type Predecessor<'s> = (&'s OpenedSink, Option<&'s BTreeSet<String>>);
 
 impl WriteAttempt {

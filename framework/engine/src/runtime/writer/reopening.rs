@@ -3,8 +3,8 @@
 //! A sink may have hundreds of tables, so a built-in one reads only those that have been altered, and those
 //! that the failure is about. The latter are the *doubted* tables.
 //!
-//! Invariant: for a batch that has failed before, an attempt ends with a bad record or an altered table only if
-//! the doubted tables have been read since that earlier failure.
+//! Invariant: for a batch that has failed before, an attempt ends with a bad record or an altered table only
+//! if the doubted tables have been read since that earlier failure.
 
 use std::collections::{BTreeSet, HashSet};
 

@@ -30,8 +30,8 @@ impl WriteAttempt {
         }
     }
 
-    /// Runs the DDL that the batch needs, and returns how to open the sink again unless it is ready. `is_new` says
-    /// that this attempt has opened the sink.
+    /// Runs the DDL that the batch needs, and returns how to open the sink again unless it is ready. `is_new`
+    /// says that this attempt has opened the sink.
     async fn prepare_tables(
         &mut self,
         sink: &OpenedSink,
@@ -61,7 +61,8 @@ impl WriteAttempt {
 
         let mut needed = None;
         if failure.is_some() {
-            // Usually another writer has already altered the table. Reading its definition again takes no lock.
+            // Usually another writer has already altered the table. Reading its definition again takes no
+            // lock.
             if !is_new || reopening.has_new_doubt() {
                 return Ok(Some(reopening));
             }

@@ -58,7 +58,8 @@ async fn is_ordinary_restart(
         return Ok(false);
     }
 
-    // Whether another sink of the configuration may write the same rows depends on the triggers of the members.
+    // Whether another sink of the configuration may write the same rows depends on the triggers of the
+    // members.
     if !settings.copies.is_empty() {
         return Ok(false);
     }
