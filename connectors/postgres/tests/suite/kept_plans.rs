@@ -36,5 +36,7 @@ async fn a_delete_that_was_planned_for_a_small_table_uses_the_index_once_the_tab
         scans.push(has_scanned);
     }
 
-    assert_eq!(scans[7..], [true, true, false, false]);
+    // The first delete after the growth shows the new size. It may scan, unless another test's DDL has made
+    // the server discard its plans.
+    assert_eq!([scans[7], scans[9], scans[10]], [true, false, false]);
 }
