@@ -143,7 +143,7 @@ impl Fixture {
 }
 
 /// On a busy machine, connecting, another writer or the encoding of a batch can outlast the default timeouts.
-/// It also makes round trips long, so the store is told their time, which decides when it uses a block.
+/// The round-trip time is fixed, so that the load does not change whether rows are sent in a PL/pgSQL block.
 fn store(url: &str) -> Postgres {
     let mut config = PostgresConfig::new(url);
     config.timeouts.connect = std::time::Duration::from_secs(120);
