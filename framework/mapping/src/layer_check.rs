@@ -1,8 +1,8 @@
 //! Checks the layers that ARCHITECTURE.md describes.
 
 /// The modules from the lowest to the highest. A record is decoded, routed, built into rows and batched.
-const LAYERS: &str = "value dialect table decode convert typed config statement declared map route row batch \
-    replica origin extract preview verify ddl typed_mappings sink offline internal plan layer_check";
+const LAYERS: &str = "value dialect table decode change convert typed config statement declared map route row \
+    batch replica origin extract preview verify ddl typed_mappings sink offline internal plan layer_check";
 
 #[test]
 fn imports_point_only_downwards() {
@@ -17,4 +17,9 @@ fn imports_point_only_downwards() {
             "route::trial uses crate::row::RowBuilder",
         ],
     );
+}
+
+#[test]
+fn the_modules_of_route_have_no_cycle() {
+    oncesink_test_support::layers::assert_children_have_no_cycle(env!("CARGO_MANIFEST_DIR"), "route");
 }

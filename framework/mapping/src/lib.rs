@@ -5,6 +5,7 @@
 
 // Each module is a layer, and imports only from those that come before it in `layer_check`.
 mod batch;
+mod change;
 mod config;
 mod convert;
 mod ddl;

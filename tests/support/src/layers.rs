@@ -245,6 +245,45 @@ pub fn assert_siblings_share_only(package: &str, parent: &str, shared: &str) {
     assert!(found.is_empty(), "move these items to {parent}::{shared}:\n{}", found.join("\n"));
 }
 
+/// Panics if some children of the top-level module `parent` import from each other in a cycle.
+pub fn assert_children_have_no_cycle(package: &str, parent: &str) {
+    let mut modules = Vec::new();
+    read_modules(&Path::new(package).join("src").join(parent), &[parent.to_owned()], &mut modules);
+    modules.retain(|(module, _)| module.len() > 1);
+    let children = Vec::from_iter(modules.iter().map(|(module, _)| module[1].as_str()));
+
+    let mut imports = Vec::new();
+    for (module, source) in &modules {
+        let module: Vec<&str> = module.iter().map(String::as_str).collect();
+        for path in paths_to_siblings(&module, source, &children) {
+            imports.extend(path.split("::").nth(1).map(|child| (module[1].to_owned(), child.to_owned())));
+        }
+    }
+    assert!(!imports.is_empty(), "no import of {parent} was read");
+
+    let cycles = cycles_among(imports);
+    assert!(cycles.is_empty(), "these modules of {parent} import from each other: {cycles:?}");
+}
+
+/// Returns the imports that are on a cycle, or between two cycles.
+fn cycles_among<T: Clone + PartialEq>(mut imports: Vec<(T, T)>) -> Vec<(T, T)> {
+    loop {
+        let before = imports.clone();
+        imports.retain(|(from, to)| {
+            before.iter().any(|other| other.0 == *to) && before.iter().any(|other| other.1 == *from)
+        });
+        if imports.len() == before.len() {
+            return imports;
+        }
+    }
+}
+
+#[test]
+fn a_cycle_is_detected() {
+    assert_eq!(cycles_among(vec![(1, 2), (1, 3), (2, 3), (3, 4)]), []);
+    assert_eq!(cycles_among(vec![(1, 2), (2, 3), (3, 4), (4, 2), (4, 5)]), [(2, 3), (3, 4), (4, 2)]);
+}
+
 #[test]
 fn a_reference_to_a_sibling_is_detected() {
     let cases: [(&str, &[&str]); 4] = [

@@ -2,11 +2,6 @@
 
 use serde::Deserialize;
 
-use crate::decode::debezium::{ChangeEvent, has_event_objects};
-use crate::decode::document::{Document, RowLocation};
-use crate::decode::error::RecordError;
-use crate::decode::key::RecordKey;
-
 /// How a record that is not a full change event is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -38,29 +33,6 @@ pub(crate) struct ChangeEventOptions {
 }
 
 impl ChangeEventOptions {
-    /// Returns the event that a record counts as.
-    pub(crate) fn read<'b>(
-        self,
-        value: &Document<'b>,
-        key: Option<&RecordKey<'b>>,
-        is_column: &dyn Fn(&str) -> bool,
-    ) -> Result<ChangeEvent<'b>, RecordError> {
-        if self.keeps_flat_rows() && !is_full_event(value)? {
-            return Ok(ChangeEvent::Bare(RowLocation::TopLevel));
-        }
-        Ok(match (ChangeEvent::read_for_table(value, key, is_column)?, self.deletes) {
-            (ChangeEvent::Delete(Some(row)), Some(DeleteEventAction::Write)) => ChangeEvent::Row(row),
-            (ChangeEvent::Delete(_), Some(DeleteEventAction::Skip)) => ChangeEvent::Other,
-            (event, _) => event,
-        })
-    }
-
-    /// Returns whether a record that is written as a row stands for a deleted one.
-    pub(crate) fn writes_deleted_row(self, value: &Document<'_>) -> bool {
-        (self.keeps_flat_rows() || self.writes_deletes())
-            && matches!(ChangeEvent::read(value, None), Ok(ChangeEvent::Delete(_)))
-    }
-
     pub(crate) fn keeps_flat_rows(self) -> bool {
         self.flattened == Some(FlattenedRecordOption::Row)
     }
@@ -76,11 +48,4 @@ impl ChangeEventOptions {
     pub(crate) fn skips_tombstones(self) -> bool {
         self.deletes == Some(DeleteEventAction::ApplyOnly)
     }
-}
-
-/// Returns whether a value is a full change event. A row can have columns named `op`, `before` and `after`,
-/// but only an event has objects in them.
-fn is_full_event(value: &Document<'_>) -> Result<bool, RecordError> {
-    let object = value.object()?;
-    Ok(object.has("op") && has_event_objects(object))
 }

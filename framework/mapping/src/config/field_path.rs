@@ -21,6 +21,18 @@ pub(crate) enum FieldPath {
 }
 
 impl FieldPath {
+    /// Returns the top-level field of the value at which this path begins.
+    pub(crate) fn top_level_field(&self) -> Option<&str> {
+        match self {
+            Self::Record(Path::Value(names)) => names.first().map(String::as_str),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn is_in_key(&self) -> bool {
+        matches!(self, Self::Record(Path::Key(_)))
+    }
+
     /// Returns whether two paths are equal, or one of them leads into the other.
     pub(crate) fn overlaps(&self, other: &Self) -> bool {
         match (self, other) {

@@ -18,7 +18,6 @@ use crate::decode::unsupported::has_control_bytes;
 use crate::dialect::capability::Class;
 use crate::map::key_advice::MERGES_EQUAL_KEYS;
 use crate::map::source::ColumnSource;
-use crate::replica::binlog::BinlogReader;
 use crate::route::step::{RowAction, RowStep};
 use crate::row::RowBuilder;
 use crate::table::behaviour::is_numbered;
@@ -239,7 +238,7 @@ impl RowStep<'_, '_> {
         let may_spell_date =
             is_csv && is_count && converter.form.unit().is_none() && converter.time_format.is_none();
         let may_be_position = is_count && converter.class == Class::Enum;
-        let may_be_set = (raw == "[]" || raw.starts_with("[\"")) && BinlogReader::of(self).is_some();
+        let may_be_set = (raw == "[]" || raw.starts_with("[\"")) && self.binlog_tool().is_some();
         let name = &mapping.table.columns()[index].name;
         let set = |purpose: &str, option: &str| Some(format!("{purpose}, set {option} for {name}"));
 

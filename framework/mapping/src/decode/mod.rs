@@ -13,7 +13,6 @@
 
 pub(crate) mod arena;
 mod avro;
-pub(crate) mod change_tools;
 pub(crate) mod connect;
 pub(crate) mod csv;
 pub(crate) mod debezium;

@@ -20,6 +20,7 @@ use super::source::ColumnSource;
 use super::surroundings::Surroundings;
 use super::table_state::TableState;
 use super::time_zone::ZoneCheck;
+use crate::change::binlog;
 use crate::config::exclusions::Exclusions;
 use crate::config::{FieldPath, TableMappingSection, TombstoneAction, UnknownFields, WriteMode};
 use crate::convert::ColumnConverter;
@@ -220,7 +221,7 @@ impl Mapping {
         mapping.merge = MergeRules::from_mapping(&mapping)?;
         // An explicit `unknown_fields` still applies to the old values, of which only the keys are read.
         if mapping.follows_changed_keys() && !mapping.checks_nested_fields {
-            mapping.outer_projection.add(&["old".to_owned()]);
+            mapping.outer_projection.add(&[binlog::OLD_ROWS.to_owned()]);
         }
         mapping.choose_exact_columns();
         mapping.choose_spelled_columns();

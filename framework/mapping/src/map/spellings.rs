@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use super::mapping::Mapping;
 use super::source::ColumnSource;
-use crate::decode::change_tools::is_from_binlog;
+use crate::change::binlog::BinlogTool;
 use crate::decode::debezium::{SourceDatabase, source_database};
 use crate::decode::document::Document;
 use crate::dialect::mode::Mode;
@@ -53,7 +53,8 @@ impl Mapping {
         let has_mysql_source = &self.surroundings.has_mysql_source;
         let Some(value) = value else { return !has_mysql_source.load(Ordering::Relaxed) };
 
-        let is_from_mysql = source_database(value) == Some(SourceDatabase::Mysql) || is_from_binlog(value);
+        let is_from_mysql =
+            source_database(value) == Some(SourceDatabase::Mysql) || BinlogTool::of(value).is_some();
         has_mysql_source.store(is_from_mysql, Ordering::Relaxed);
         !is_from_mysql
     }

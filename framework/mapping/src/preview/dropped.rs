@@ -5,8 +5,8 @@ use oncesink_engine::Diagnostic;
 use oncesink_engine::internal::manual::{OTHER_CHANGE_EVENTS, RECORDS_WITHOUT_ROWS};
 use oncesink_engine::internal::path::Path;
 
+use crate::change::tools::{change_tool, is_change_event};
 use crate::config::quoting::toml_string;
-use crate::decode::change_tools::{change_tool, is_change_event};
 use crate::map::mapping::UnknownFieldPolicy;
 use crate::route::step::{RowAction, RowStep};
 

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use oncesink_engine::Diagnostic;
 
 use super::ambiguous::{find, slots};
+use crate::change::binlog::BinlogTool;
 use crate::convert::ColumnConverter;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
@@ -16,7 +17,6 @@ use crate::decode::schema::Encoding;
 use crate::dialect::capability::Class;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
-use crate::replica::binlog::BinlogReader;
 use crate::route::step::RowStep;
 use crate::value;
 
@@ -53,10 +53,10 @@ impl NotationDetector {
         }
         self.rows += 1;
 
-        let reader = BinlogReader::of(step);
+        let tool = step.binlog_tool();
         let mut row = None;
         for (column, converter) in mapping.converters.iter().enumerate() {
-            if (reader.is_none() && converter.class != Class::Json) || is_computed(mapping, column) {
+            if (tool.is_none() && converter.class != Class::Json) || is_computed(mapping, column) {
                 continue;
             }
             let row = row.get_or_insert_with(|| slots(step, arena).unwrap_or_default());
@@ -66,11 +66,9 @@ impl NotationDetector {
             if converter.class == Class::Json && converter.conversion.is_none() {
                 self.note_string(column, node);
             }
-            let finding = match reader {
-                Some(BinlogReader::Maxwell) => {
-                    from_maxwell(converter, node.raw, mapping.key.contains(&column))
-                }
-                Some(BinlogReader::Canal) => {
+            let finding = match tool {
+                Some(BinlogTool::Maxwell) => from_maxwell(converter, node.raw, mapping.key.contains(&column)),
+                Some(BinlogTool::Canal) => {
                     step.source_type(column).and_then(|name| from_canal(converter, &name))
                 }
                 None => None,

@@ -1,24 +1,34 @@
-//! Finds the updates from Maxwell and Canal that change a key, and deletes their old rows.
+//! Finds the updates that change the key of a mapping's row, and deletes the row with the old key.
 //!
-//! The field `old` of such an event has the former values of the columns that changed. With
-//! `"data": {"id": 1, "yard": 2}` and `"old": {"yard": 1}`, the *old row* is therefore `{"id": 1, "yard":
-//! 1}`. Canal sends an array in both fields.
+//! Debezium has the old row in `before`. Maxwell and Canal send only the former values of the columns that have
+//! changed. With `"data": {"id": 1, "yard": 2}` and `"old": {"yard": 1}`, the old row is therefore *rebuilt* as
+//! `{"id": 1, "yard": 1}`.
 
 use oncesink_engine::internal::Decision;
 
-use super::step::{RoutedValue, RowAction, RowStep, StepKind};
+use super::step::{RecordResult, RoutedValue, RowAction, RowStep, StepKind};
 use super::topic::TopicRoutes;
-use crate::decode::document::{Document, JsonNode, RowLocation};
+use crate::change::{OldRow, binlog};
+use crate::decode::document::{JsonNode, RowLocation};
 use crate::decode::json::{self, Members};
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
+
+/// What an event says about the former keys of its rows.
+pub(super) enum OldRows<'b> {
+    /// No key has changed, as far as the mapping is concerned.
+    None,
+    Logged(JsonNode<'b>),
+    /// The changed columns of each row.
+    Changed(Vec<Members<'b>>),
+}
 
 impl Mapping {
     /// Returns whether the mapping deletes the old row of a changed key. A history has no `delete_when`, and
     /// the key of a total is not that of a source row.
     #[inline]
     pub(crate) fn follows_changed_keys(&self) -> bool {
-        self.deletes_rows_at("data")
+        self.deletes_rows_at(binlog::ROWS)
             && self.mode.folds()
             && self.merge.sums.is_empty()
             && !self.is_selection()
@@ -53,27 +63,41 @@ impl Mapping {
 impl TopicRoutes {
     /// Returns whether a mapping with `rows = "value.old"` deletes from the table of this one.
     pub(crate) fn has_mapping_for_old_keys(&self, mapping: &Mapping) -> bool {
-        self.mappings()
-            .any(|other| other.deletes_rows_at("old") && other.table.display() == mapping.table.display())
+        self.mappings().any(|other| {
+            other.deletes_rows_at(binlog::OLD_ROWS) && other.table.display() == mapping.table.display()
+        })
     }
 }
 
 impl<'b> RoutedValue<'_, 'b> {
-    /// Returns the fields that `old` has for each row. The list is empty unless some of them affect a key.
+    /// Returns the old rows of the value, if they can have other keys in a mapping.
     #[inline]
-    pub(super) fn old_rows_with_keys(&self, mapping: &Mapping, event: &Document<'b>) -> Vec<Members<'b>> {
-        let old = mapping.follows_changed_keys().then(|| event.field("old").ok()?).flatten();
-        let rows = match old.map(|old| old.raw) {
-            Some(raw) if raw.starts_with('{') => vec![raw],
-            Some(raw) if raw.starts_with('[') => json::elements(raw).unwrap_or_default(),
-            _ => return Vec::new(),
+    pub(super) fn old_rows(&self, mapping: &Mapping) -> OldRows<'b> {
+        let old_row = || self.changes.for_mapping(mapping).ok()??.old_row(self.value?);
+        let has_key_in_row = mapping.takes_delete_key_from_before || mapping.follows_changed_keys();
+
+        match has_key_in_row.then(old_row).flatten() {
+            Some((row, OldRow::Logged)) => OldRows::Logged(row),
+            Some((rows, OldRow::Changed)) => {
+                self.changed_columns(mapping, rows.raw).map_or(OldRows::None, OldRows::Changed)
+            }
+            None => OldRows::None,
+        }
+    }
+
+    /// Returns the fields that `old` has for each row, if some of them affect a key.
+    fn changed_columns(&self, mapping: &Mapping, old: &'b str) -> Option<Vec<Members<'b>>> {
+        let rows = match old.as_bytes().first()? {
+            b'{' => vec![old],
+            b'[' => json::elements(old).ok()?,
+            _ => return None,
         };
 
         let lacks_key = |row: &&str| {
             !row.starts_with('{') || json::all_fields(row, |name, _| !mapping.is_key_field(name))
         };
-        if rows.iter().all(lacks_key) || self.lacks_source_key(mapping, event) {
-            return Vec::new();
+        if rows.iter().all(lacks_key) || self.lacks_source_key(mapping) {
+            return None;
         }
 
         let data = self.rows_of(mapping).filter(|data| data.starts_with('['));
@@ -84,16 +108,16 @@ impl<'b> RoutedValue<'_, 'b> {
                 mapping.table.display()
             );
             self.doubt.note(|| mapping.undecided(self.record, Decision::UnpairedOldRows, message, None));
-            return Vec::new();
+            return None;
         }
-        rows.into_iter().map(|row| json::fields(row).unwrap_or_default()).collect()
+        Some(rows.into_iter().map(|row| json::fields(row).unwrap_or_default()).collect())
     }
 
     /// Returns whether the event names a column of the source's key that is not in the mapping's key. Several
     /// source rows can then share a row, which stays when one of them moves to another.
     #[cold]
-    fn lacks_source_key(&self, mapping: &Mapping, event: &Document<'b>) -> bool {
-        let Some(data) = self.rows_of(mapping) else { return false };
+    fn lacks_source_key(&self, mapping: &Mapping) -> bool {
+        let (Some(event), Some(data)) = (self.value, self.rows_of(mapping)) else { return false };
         let row = json::elements(data).ok().and_then(|rows| rows.first().copied()).unwrap_or(data);
         let fields = json::fields(row).unwrap_or_default();
 
@@ -102,58 +126,84 @@ impl<'b> RoutedValue<'_, 'b> {
             let field = fields.iter().find(|(name, _)| name.eq_ignore_ascii_case(column));
             field.is_some_and(|(name, _)| !mapping.is_key_field(name))
         };
-        self.source_key(event).iter().any(lacks)
-    }
-
-    /// Returns the columns of the source's primary key, as far as the event or Maxwell's record key names them.
-    fn source_key(&self, event: &Document<'b>) -> Vec<String> {
-        let listed = |field| serde_json::from_str::<Vec<String>>(event.field(field).ok()??.raw).ok();
-        let in_record_key = || {
-            let key: serde_json::Map<String, serde_json::Value> =
-                serde_json::from_slice(self.record.key()?).ok()?;
-            Some(key.keys().filter_map(|name| Some(name.strip_prefix("pk.")?.to_owned())).collect())
-        };
-        listed("pkNames").or_else(|| listed("primary_key_columns")).or_else(in_record_key).unwrap_or_default()
+        binlog::source_key(event, self.record.key()).iter().any(lacks)
     }
 }
 
 impl<'b> RowStep<'_, 'b> {
-    /// Returns the delete that must precede this write, if `old_rows` gives its row another key.
+    /// Takes this step. If it writes a row whose key has changed, the row with the old key is deleted first, because
+    /// the database may consider the two keys equal.
     #[inline]
-    pub(super) fn delete_of_changed_key(&self, old_rows: &[Members<'b>]) -> Option<Self> {
-        let old = old_rows.get(self.element.unwrap_or(0))?;
-        let row = self.row().filter(|_| self.action == RowAction::Write)?;
+    pub(super) fn take_after_old_key(
+        self,
+        old_rows: &OldRows<'b>,
+        on_step: &mut dyn FnMut(&RowStep<'_, 'b>) -> RecordResult,
+    ) -> RecordResult {
+        let is_write = self.action == RowAction::Write;
+        let Some(delete) = is_write.then(|| self.delete_of_old_key(old_rows)).flatten() else {
+            return on_step(&self);
+        };
+
+        let mut kind = self.kind;
+        if delete.has_rebuilt_row {
+            delete.note_obstacles();
+            kind = StepKind::NewKey;
+        }
+        on_step(&delete)?;
+        on_step(&Self { kind, ..self })
+    }
+
+    /// Returns the delete of the old row, if that has another key than the row of this step.
+    #[inline]
+    fn delete_of_old_key(&self, old_rows: &OldRows<'b>) -> Option<Self> {
+        match old_rows {
+            OldRows::None => None,
+            OldRows::Logged(old) => self.delete_of_logged_row(*old),
+            OldRows::Changed(rows) => self.delete_of_rebuilt_row(rows.get(self.element.unwrap_or(0))?),
+        }
+    }
+
+    fn delete_of(&self, row: JsonNode<'b>, has_rebuilt_row: bool) -> Self {
+        let location = Some(RowLocation::Nested(row));
+        Self { action: RowAction::Delete, location, kind: StepKind::OldKey, has_rebuilt_row, ..*self }
+    }
+
+    fn delete_of_logged_row(&self, old: JsonNode<'b>) -> Option<Self> {
+        let mapping = self.mapping;
+        if !self.has_key_values(old.raw) || mapping.key_values(old.raw) == mapping.key_values(self.row()?.raw)
+        {
+            return None;
+        }
+        // The write then deletes all other rows of its record key.
+        if mapping.removes_moved_rows() && self.has_record_key() {
+            return None;
+        }
+
+        let delete = self.delete_of(old, false);
+        (!delete.has_same_key_as(self)).then_some(delete)
+    }
+
+    fn delete_of_rebuilt_row(&self, changed: &Members<'b>) -> Option<Self> {
+        let row = self.row()?;
 
         // Some producers put every column into `old`.
         let mut fields = json::fields(row.raw).ok()?;
-        if old
+        if changed
             .iter()
             .all(|(name, raw)| !self.mapping.is_key_field(name) || json::member(&fields, name) == Some(*raw))
         {
             return None;
         }
 
-        fields.retain(|(name, _)| json::member(old, name).is_none());
-        let members = fields.iter().chain(old).map(|(name, raw)| format!("{}:{raw}", json::string(name)));
+        fields.retain(|(name, _)| json::member(changed, name).is_none());
+        let members = fields.iter().chain(changed).map(|(name, raw)| format!("{}:{raw}", json::string(name)));
         let raw = self.input.arena.keep(&format!("{{{}}}", Vec::from_iter(members).join(",")));
-
-        let delete_of = |row| Self {
-            action: RowAction::Delete,
-            location: Some(RowLocation::Nested(row)),
-            kind: StepKind::OldKey,
-            ..*self
-        };
-        let delete = delete_of(JsonNode { raw, ..row });
+        let delete = self.delete_of(JsonNode { raw, ..row }, true);
 
         // No row can have a key that its columns do not accept. The last test fails if a field only happens
         // to have the name of a column that comes from the record key.
         let (old_key, new_key) = (delete.converted_key()?, self.converted_key()?);
-        if old_key == new_key || delete_of(row).converted_key()? != new_key {
-            return None;
-        }
-
-        delete.note_obstacles();
-        Some(delete)
+        (old_key != new_key && self.delete_of(row, true).converted_key()? == new_key).then_some(delete)
     }
 
     /// Notes a doubt if deleting the old row can remove other rows, or can be undone by an earlier event.

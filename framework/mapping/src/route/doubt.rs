@@ -11,8 +11,6 @@ use std::collections::HashMap;
 use oncesink_engine::BadRecord;
 use oncesink_engine::internal::{Decision, names};
 
-use super::step::RowStep;
-
 /// The number of different doubts that are kept for a record, which can have any number of rows.
 const DOUBTS_MAX: usize = 100;
 
@@ -93,36 +91,5 @@ pub(crate) fn causes(doubt: &BadRecord, error: &BadRecord) -> bool {
             (&doubt.table, &doubt.column) == (&error.table, &error.column)
         }
         _ => false,
-    }
-}
-
-impl RowStep<'_, '_> {
-    /// Notes a doubt about the record. `why` gives the cause and the answers.
-    #[cold]
-    pub(super) fn doubt(&self, decision: Decision, why: &str) {
-        let mapping = self.mapping;
-        self.input.doubt.note(|| {
-            mapping.undecided(
-                self.input.record,
-                decision,
-                format!("{}: {why}", mapping.table.display()),
-                None,
-            )
-        });
-    }
-
-    /// Notes that the value for a column is ambiguous. `why` gives the cause and the answers.
-    #[cold]
-    pub(crate) fn doubt_column(&self, decision: Decision, column: usize, why: impl FnOnce() -> String) {
-        let mapping = self.mapping;
-        self.input.doubt.note(|| {
-            let name = &mapping.table.columns()[column].name;
-            let message = match mapping.is_statement() {
-                true => format!("parameter :{name}: {}", why()),
-                false if mapping.is_selection() => format!("{}: {name}: {}", mapping.table.display(), why()),
-                false => format!("column {}.{name}: {}", mapping.table.display(), why()),
-            };
-            mapping.undecided(self.input.record, decision, message + &self.own_mapping_advice(), Some(column))
-        });
     }
 }

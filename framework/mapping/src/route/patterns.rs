@@ -14,16 +14,13 @@ use oncesink_engine::internal::Explanation;
 use oncesink_engine::internal::manual::{REMOVING_A_TENANT, ROUTING_BY_A_FIELD};
 use oncesink_engine::{BadRecord, Reason, command_hints};
 
-use super::moved::Miss;
-use super::step::{RecordResult, RoutedValue};
-use super::topic::{TableRoute, TopicRoutes};
 use crate::config::FilterInput;
 use crate::config::table_pattern::{TableChoice, TablePattern};
 use crate::config::template::TableName;
 use crate::decode::error::RecordError;
 use crate::dialect::SqlDialect;
 use crate::map::mapping::Mapping;
-use crate::map::table_state::{TableObstacle, TableState};
+use crate::map::table_state::TableObstacle;
 
 /// The limit in bytes for each part of a name, on a database that has none.
 const NAME_MAX: usize = 255;
@@ -38,10 +35,11 @@ pub(crate) struct PatternRoutes {
 }
 
 impl PatternRoutes {
-    pub(super) fn all(sections: &[TableRoute]) -> Vec<Self> {
+    /// `sections` has `None` for each section that skips.
+    pub(super) fn all<'m>(sections: impl Iterator<Item = Option<&'m Mapping>>) -> Vec<Self> {
         let (mut all, mut by_name) = (Vec::new(), HashMap::new());
-        for (index, route) in sections.iter().enumerate() {
-            let Some(section) = route.mapping().map(|mapping| &mapping.section) else { continue };
+        for (index, mapping) in sections.enumerate() {
+            let Some(section) = mapping.map(|mapping| &mapping.section) else { continue };
             match &section.table_choice {
                 TableChoice::Fixed => {}
                 TableChoice::Member(_, name) => drop(by_name.insert(name.clone(), index)),
@@ -62,6 +60,20 @@ impl PatternRoutes {
     pub(crate) fn section_of(&self, name: &TableName) -> Option<usize> {
         self.by_name.get(name).copied()
     }
+
+    /// Puts the table that a record names in the place of the stand-in. `name` is a buffer.
+    #[inline]
+    pub(super) fn choose_table(
+        &self,
+        input: FilterInput<'_, '_>,
+        name: &mut TableName,
+        candidates: &mut [usize],
+    ) {
+        // An error matters only if the pattern takes the record, and the stand-in then reports it.
+        let is_named = matches!(self.pattern.name(input, name), Ok(Ok(())));
+        let table = is_named.then(|| self.section_of(name)).flatten();
+        candidates[self.pattern.index] = table.unwrap_or(self.stand_in);
+    }
 }
 
 /// Returns what a table is if no record may name it, as in `is a system table`.
@@ -81,62 +93,9 @@ pub(crate) fn forbidden_table(name: &TableName, dialect: &SqlDialect) -> Option<
     })
 }
 
-impl TopicRoutes {
-    /// Puts the table that a record names in the place of each stand-in. `name` is a buffer.
-    #[inline]
-    pub(super) fn choose_tables(
-        &self,
-        input: FilterInput<'_, '_>,
-        name: &mut TableName,
-        candidates: &mut [usize],
-    ) {
-        for routes in &self.patterns {
-            // An error matters only if the pattern takes the record, and the stand-in then reports it.
-            let is_named = matches!(routes.pattern.name(input, name), Ok(Ok(())));
-            let table = is_named.then(|| routes.section_of(name)).flatten();
-            candidates[routes.pattern.index] = table.unwrap_or(routes.stand_in);
-        }
-    }
-
-    /// Takes a record away from a stand-in if a mapping with a fixed name writes it to the table that it
-    /// names. Fails if a field of the name cannot be read.
-    #[inline]
-    pub(super) fn apply_overrides(
-        &self,
-        input: FilterInput<'_, '_>,
-        matched: &mut Vec<usize>,
-        misses: &mut Vec<Miss<'_>>,
-    ) -> Result<(), RecordError> {
-        for PatternRoutes { pattern, stand_in, .. } in &self.patterns {
-            if !matched.contains(stand_in) && misses.iter().all(|miss| miss.section != *stand_in) {
-                continue;
-            }
-
-            let mut name = TableName::default();
-            let is_named = pattern.name(input, &mut name)?.is_ok();
-            if is_named && !pattern.is_name_of_other_mapping(&name) {
-                continue;
-            }
-
-            // The pattern cannot have written a row to remove.
-            misses.retain(|miss| miss.section != *stand_in);
-
-            let has_table = |other: &Mapping| {
-                let table = other.section.table(input.record.topic()).ok().filter(|_| !other.is_statement());
-                table.is_some_and(|table| pattern.is_same_table(&table, &name))
-            };
-            let mut takers = matched.iter().filter_map(|index| self.sections[*index].mapping());
-            if is_named && takers.any(has_table) {
-                matched.retain(|index| index != stand_in);
-            }
-        }
-        Ok(())
-    }
-}
-
 impl Mapping {
     /// Returns the table that a record names for this mapping's pattern, or why it names none.
-    fn named_table(&self, input: FilterInput<'_, '_>) -> Option<Result<TableName, RecordError>> {
+    pub(super) fn named_table(&self, input: FilterInput<'_, '_>) -> Option<Result<TableName, RecordError>> {
         let pattern = self.section.table_pattern()?;
         let mut name = TableName::default();
 
@@ -229,38 +188,4 @@ pub(crate) fn describe_dropped_table(table: &str, topic: &str) -> String {
          to it. To drop its later records, see {REMOVING_A_TENANT}. To treat it as a new table, which \
          lacks the earlier rows, run: {reset}"
     )
-}
-
-impl<'i> RoutedValue<'i, '_> {
-    /// Returns the mappings of patterns that this value concerns, and that have no open table.
-    fn without_open_table(&self) -> impl Iterator<Item = &'i Mapping> {
-        let (topic, missed) = (self.topic, self.misses.iter().map(|miss| miss.section));
-        let mappings =
-            self.matched.iter().copied().chain(missed).filter_map(|at| topic.sections[at].mapping());
-        mappings.filter(|mapping| !mapping.is_open() && mapping.section.table_pattern().is_some())
-    }
-
-    /// Returns the tables that this value names and that are not open, each with the index of its pattern.
-    pub(crate) fn unopened_tables(&self) -> impl Iterator<Item = (usize, TableName)> {
-        self.without_open_table().filter_map(|mapping| {
-            Some((mapping.section.table_pattern()?.index, mapping.named_table(self.tested)?.ok()?))
-        })
-    }
-
-    /// Fails unless each table that this value names is open or known to be missing. The steps would not
-    /// notice that, because they leave out whatever cannot change an empty table.
-    #[inline]
-    pub(crate) fn require_tables(&self) -> RecordResult {
-        if self.topic.patterns.is_empty() {
-            return Ok(());
-        }
-
-        let is_unknown = |mapping: &&Mapping| match &mapping.state {
-            TableState::Open | TableState::ToBeCreated(_) | TableState::ToBeCopied(..) => false,
-            TableState::StandIn(_) => matches!(mapping.named_table(self.tested), Some(Ok(_))),
-            TableState::Blocked(_, obstacle) => !matches!(obstacle, TableObstacle::Missing(_)),
-        };
-        let unknown = self.without_open_table().find(is_unknown);
-        unknown.and_then(|mapping| mapping.without_named_table(self.tested)).map_or(Ok(()), Err)
-    }
 }

@@ -5,21 +5,9 @@ use oncesink_engine::internal::manual::PLACEHOLDERS;
 use oncesink_engine::internal::path::Path;
 
 use super::step::RoutedValue;
-use crate::config::{FilterInput, NullRowsAction};
 use crate::decode::error::RecordError;
 use crate::map::mapping::{Mapping, TombstonePolicy};
 use crate::table::column::Table;
-
-impl Mapping {
-    /// Returns whether a value deletes the rows that it would otherwise write.
-    pub(super) fn is_deleted_by(&self, input: FilterInput<'_, '_>) -> Result<bool, RecordError> {
-        let deletes_on_null = self.section.null_rows == Some(NullRowsAction::Delete);
-        if deletes_on_null && input.value.is_some_and(|value| self.has_null_rows(value)) {
-            return Ok(true);
-        }
-        self.section.delete_when.as_ref().map_or(Ok(false), |condition| condition.fits(input))
-    }
-}
 
 impl RoutedValue<'_, '_> {
     #[inline]

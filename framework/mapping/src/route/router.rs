@@ -11,17 +11,17 @@ use std::rc::Rc;
 
 use oncesink_engine::{BadRecord, Reason, Record};
 
+use super::changes::ValueChanges;
 use super::doubt::Doubt;
 use super::envelopes::Payloads;
-use super::moved::{Miss, MissCause};
 use super::step::{Inference, RecordResult, RoutedValue, RowAction, RowStep};
 use super::topic::{TableRoute, TopicRoutes};
-use crate::config::FieldTest;
+use super::verdicts::{Offer, Verdicts};
+use crate::change::Op;
 use crate::config::template::TableName;
 use crate::config::{CsvFields, FilterInput};
 use crate::decode::arena::RecordArena;
 use crate::decode::csv::HeaderNames;
-use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, DocumentDecoder, JsonNode};
 use crate::decode::error::RecordError;
 use crate::decode::json;
@@ -54,10 +54,6 @@ pub(crate) struct RecordRouter<'t, 'b> {
     header_names: Option<HeaderNames<'t>>,
     /// Whether a value can delete the rows of any mapping.
     has_delete_conditions: bool,
-    /// Whether a mapping that writes has `exists = false` in its `when`.
-    tests_absence: bool,
-    /// Whether a delete or a truncate of Debezium can [miss](super::missed) a mapping.
-    filters_change_events: bool,
     /// Whether a skip without a condition can take a `TRUNCATE` from Canal.
     may_skip_truncates: bool,
     /// Whether the table that a record names decides how its value is decoded.
@@ -68,10 +64,8 @@ pub(crate) struct RecordRouter<'t, 'b> {
     candidates: Vec<usize>,
     /// A buffer for the name of a table.
     table_name: TableName,
-    /// The indices of the mappings that take the current value, in the order of their steps.
-    matched: Vec<usize>,
-    /// The mappings that do not take the current value, although they may have its row.
-    misses: Vec<Miss<'b>>,
+    /// What the mappings make of the current value.
+    verdicts: Verdicts<'b>,
     doubt: Doubt,
 }
 
@@ -99,8 +93,6 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
             csv: topic.csv_fields(arena).map(Rc::new),
             header_names: topic.csv_format().and_then(HeaderNames::new),
             has_delete_conditions: topic.mappings().any(|mapping| mapping.section.deletes_by_value()),
-            tests_absence: topic.sections.iter().any(TableRoute::tests_absence),
-            filters_change_events: topic.filters_change_events(),
             may_skip_truncates: topic.skips_the_rest()
                 && topic
                     .mappings()
@@ -113,8 +105,7 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
             candidates: topic.configured.clone(),
             table_name: TableName::default(),
             has_written_records: false,
-            matched: Vec::new(),
-            misses: Vec::new(),
+            verdicts: Verdicts::default(),
             doubt: Doubt::default(),
         }
     }
@@ -231,6 +222,7 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
             key,
             nth: None,
             tested,
+            changes: &ValueChanges::new(None, None),
             doubt: &self.doubt,
             arena: self.arena,
             inference: Inference::None,
@@ -255,8 +247,16 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
     #[inline(never)]
     fn choose_decoder(&mut self, record: &Record<'b>, key: &Result<RecordKey<'b>, RecordError>) {
         let input = self.without_value(record, key);
-        self.topic.choose_tables(input, &mut self.table_name, &mut self.candidates);
+        self.choose_tables(input);
         self.configured_text_decoder = self.topic.configured_text_decoder(&self.candidates);
+    }
+
+    /// Puts the table that a record names in the place of each stand-in.
+    #[inline]
+    fn choose_tables(&mut self, input: FilterInput<'_, 'b>) {
+        for routes in &self.topic.patterns {
+            routes.choose_table(input, &mut self.table_name, &mut self.candidates);
+        }
     }
 
     /// Decodes a record's key, unless nothing reads it.
@@ -348,12 +348,19 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
         };
         let reject = |error| topic.reject(record, error);
 
-        topic.choose_tables(input, &mut self.table_name, &mut self.candidates);
-        self.match_mappings(input).map_err(reject)?;
-        topic.apply_overrides(input, &mut self.matched, &mut Vec::new()).map_err(reject)?;
+        self.choose_tables(input);
+        let changes = &ValueChanges::new(value, key.as_ref().ok());
+        let offer = Offer {
+            topic,
+            candidates: &self.candidates,
+            input,
+            changes,
+            is_written: self.has_written_records,
+        };
+        self.verdicts.find(&offer).map_err(reject)?;
 
         // No error is certain while it is unknown what the mapping is meant to read, so there are no steps.
-        if let Some(doubt) = topic.undecided_envelope(record, &self.matched, payloads) {
+        if let Some(doubt) = topic.undecided_envelope(record, &self.verdicts.takers, payloads) {
             self.doubt.note(|| doubt);
             return Ok(());
         }
@@ -362,51 +369,40 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
             self.check_for_header(names, record, line, nth)?;
         }
 
-        let (mut delete_count, mut inference, mut missed_by_truncate) = (0, Inference::None, Vec::new());
+        let (mut delete_count, mut inference) = (0, Inference::None);
         if value.is_none() {
             // Parent tables are configured first, but child rows must be deleted before their parents.
-            self.matched.reverse();
-            if self.is_lone_tombstone(record, key) {
-                let may_be_bad = !self.has_written_records && !record.is_read_from_beginning();
-                inference = Inference::LoneTombstone { may_be_bad };
-            } else if self.is_unnamed_after_delete(record, key) {
-                inference = Inference::UnnamedTombstone;
-            }
+            self.verdicts.takers.reverse();
+            inference = self.inference_for_tombstone(record, key);
         } else if self.has_delete_conditions {
-            delete_count = self.put_deletes_first(input).map_err(reject)?;
-        }
-        if value.is_some() && self.filters_change_events {
-            missed_by_truncate = topic.takers_of_missed_truncate(input, &self.candidates, &self.matched);
-        }
-        self.misses.clear();
-        if value.is_some() && (self.filters_change_events || !topic.filtered_copies.is_empty()) {
-            self.find_misses(input);
-            topic.apply_overrides(input, &mut self.matched, &mut self.misses).map_err(reject)?;
+            delete_count = self.verdicts.put_deletes_first(&offer).map_err(reject)?;
         }
 
+        let Verdicts { takers, misses, missed_by_truncate } = &self.verdicts;
         let routed = RoutedValue {
             topic,
             candidates: &self.candidates,
-            matched: &self.matched,
-            misses: &self.misses,
+            matched: takers,
+            misses,
             delete_count,
             record,
             value,
             key,
             nth,
             tested: input,
+            changes,
             doubt: &self.doubt,
             arena: self.arena,
             inference,
         };
         routed.note_doubtful_removals();
-        if self.may_skip_truncates && self.matched == [topic.sections.len() - 1] {
+        if self.may_skip_truncates && *takers == [topic.sections.len() - 1] {
             routed.note_skipped_truncate();
         }
 
         if !missed_by_truncate.is_empty() {
-            routed.reject_missed_truncate(&missed_by_truncate)?;
-            if self.matched.is_empty() {
+            routed.reject_missed_truncate(missed_by_truncate)?;
+            if takers.is_empty() {
                 return Ok(());
             }
         }
@@ -422,7 +418,7 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
         nth: Option<usize>,
     ) -> RecordResult {
         let topic = self.topic;
-        let first = self.matched.first().map(|first| &topic.sections[*first]);
+        let first = self.verdicts.takers.first().map(|first| &topic.sections[*first]);
         let is_written = matches!(first, Some(TableRoute::Write(_)));
         if is_written && let Some(text_decoder) = &self.configured_text_decoder {
             text_decoder.refuse_header(line).map_err(|error| topic.reject(record, error))?;
@@ -444,6 +440,22 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
         }
         self.doubt.note(|| *bad);
         Ok(())
+    }
+
+    fn inference_for_tombstone(
+        &mut self,
+        record: &Record<'b>,
+        key: &Result<RecordKey<'b>, RecordError>,
+    ) -> Inference {
+        if self.is_lone_tombstone(record, key) {
+            Inference::LoneTombstone {
+                may_be_bad: !self.has_written_records && !record.is_read_from_beginning(),
+            }
+        } else if self.is_unnamed_after_delete(record, key) {
+            Inference::UnnamedTombstone
+        } else {
+            Inference::None
+        }
     }
 
     /// Returns whether a tombstone is [lone](super::tombstones), and some mapping must know that.
@@ -469,7 +481,7 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
         let lacks_header = |record: &Record<'b>| {
             let input = self.without_value(record, key);
             topic
-                .among(&self.matched)
+                .among(&self.verdicts.takers)
                 .any(|(_, route)| route.mapping().is_some_and(|one| one.may_skip_unnamed(input)))
         };
         if topic.patterns.is_empty() || !lacks_header(record) {
@@ -482,90 +494,6 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
 
     fn is_delete_event(&mut self, record: &Record<'b>) -> bool {
         let value = self.decode_value(record).and_then(Result::ok);
-        value.is_some_and(|value| matches!(ChangeEvent::read(&value, None), Ok(ChangeEvent::Delete(_))))
-    }
-
-    /// Fills `misses` for a change event.
-    fn find_misses(&mut self, input: FilterInput<'_, 'b>) {
-        let topic = self.topic;
-        let (matched, misses) = (&mut self.matched, &mut self.misses);
-        topic.apply_filters(&self.candidates, input, self.has_written_records, matched, misses);
-
-        let writes = |index: &usize| topic.sections[*index].mapping().is_some();
-        if self.filters_change_events && !matched.iter().any(writes) {
-            let takers = topic.takers_of_hidden_delete(input, &self.candidates).into_iter();
-            misses.extend(takers.map(|section| Miss { section, cause: MissCause::HiddenDelete }));
-        }
-
-        // A skip does not count if it has tested a blank.
-        if misses.iter().any(|miss| matches!(miss.cause, MissCause::HiddenDelete)) {
-            matched.retain(writes);
-        }
-    }
-
-    /// Fills `matched` with the mappings that take a value, up to and including the first one that skips it.
-    #[inline]
-    fn match_mappings(&mut self, input: FilterInput<'_, 'b>) -> Result<(), RecordError> {
-        self.matched.clear();
-        for (index, section) in self.topic.among(&self.candidates) {
-            if !section.takes(input)? {
-                continue;
-            }
-
-            self.matched.push(index);
-            if matches!(section, TableRoute::Skip(_)) {
-                break;
-            }
-        }
-
-        if self.tests_absence { self.match_without_zero_times(input) } else { Ok(()) }
-    }
-
-    /// Gives a value to the mappings that only a zero time keeps from taking it. If another mapping that
-    /// tests the same field writes the value, that one may be meant for such times, and the row would be
-    /// written twice.
-    #[inline(never)]
-    fn match_without_zero_times(&mut self, input: FilterInput<'_, 'b>) -> Result<(), RecordError> {
-        let sections = &self.topic.sections;
-        let writers = self.matched.iter().take_while(|index| sections[**index].mapping().is_some()).count();
-        let reached = self.matched.get(writers).copied().unwrap_or(sections.len());
-        let matched_before = self.matched.len();
-
-        for (index, section) in self.topic.among(&self.candidates).take_while(|(index, _)| *index < reached) {
-            let writers = &self.matched[..writers];
-            let is_tested_by_writer = |test: FieldTest<'_>| {
-                test.fails_for_zero_time(input)
-                    && writers.iter().any(|other| {
-                        sections[*other].when().field_paths().any(|path| path.overlaps(test.path))
-                    })
-            };
-
-            if !writers.contains(&index)
-                && section.takes_without_zero_times(input)?
-                && !section.when().tests().any(is_tested_by_writer)
-            {
-                self.matched.push(index);
-            }
-        }
-
-        if self.matched.len() > matched_before {
-            self.matched.sort_unstable();
-        }
-        Ok(())
-    }
-
-    /// Moves the mappings whose rows the value deletes to the front, and returns their number. They are put
-    /// in reverse order, so that child rows are deleted before their parents. For example, `[a, b, c]`
-    /// becomes `[c, a, b]` if `a` and `c` delete.
-    fn put_deletes_first(&mut self, input: FilterInput<'_, 'b>) -> Result<usize, RecordError> {
-        let mut delete_count = 0;
-        for position in 0..self.matched.len() {
-            let mapping = self.topic.sections[self.matched[position]].mapping();
-            if mapping.map_or(Ok(false), |mapping| mapping.is_deleted_by(input))? {
-                self.matched[..=position].rotate_right(1);
-                delete_count += 1;
-            }
-        }
-        Ok(delete_count)
+        ValueChanges::new(value.as_ref(), None).is(Op::Delete)
     }
 }

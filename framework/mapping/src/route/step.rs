@@ -1,27 +1,25 @@
-//! Splits a value into steps: the rows that each table mapping writes or deletes for it.
+//! [`RoutedValue`], a value with the table mappings that take it, and [`RowStep`], one row that such a mapping
+//! writes or deletes.
 
-use oncesink_engine::internal::Decision;
-use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
-use oncesink_engine::{BadRecord, Reason, Record};
+use oncesink_engine::{BadRecord, Record};
 
+use super::changes::ValueChanges;
 use super::doubt::Doubt;
-use super::moved::Miss;
-use super::tombstones::deletes_by_tombstone;
+use super::filter::MissCause;
 use super::topic::{TableRoute, TopicRoutes};
-use crate::config::TableMappingSection;
-use crate::config::{FieldPath, FilterInput, NullRowsAction, RecordFilter, TruncateAction};
+use super::verdicts::Miss;
+use crate::change::binlog::{self, BinlogTool};
+use crate::change::{Change, Op};
+use crate::config::{FieldPath, FilterInput, RecordFilter};
 use crate::decode::arena::RecordArena;
-use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, JsonNode, RowLocation};
 use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::key::RecordKey;
 use crate::decode::schema::Schema;
-use crate::dialect::mode::Mode;
-use crate::map::excluded::Cutter;
-use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
-use crate::map::projection::{self, Projection};
+use crate::map::mapping::{Mapping, UnknownFieldPolicy};
+use crate::map::projection::Projection;
 use crate::map::source::ColumnSource;
 
 /// The result of processing one record.
@@ -47,13 +45,13 @@ pub(crate) enum StepKind {
     Plain,
     /// Deletes the old row of an update that changes a key. The next step writes the new row.
     OldKey,
-    /// Writes that new row, if the update is [from Maxwell or Canal](super::changed_keys).
+    /// Writes that new row, if the old one was [rebuilt](RowStep::has_rebuilt_row).
     NewKey,
     /// Stands in for a delete event that [was compacted away](super::tombstones).
     LoneTombstone,
-    /// Applies a delete that [lacks the values](super::missed) which the mapping's condition tests.
+    /// Applies a delete that [lacks the values](super::filter) which the mapping's condition tests.
     HiddenDelete,
-    /// Removes the row of an event that is [outside the filter](super::moved), or makes sure that there is none.
+    /// Removes the row of an event that is [outside the filter](super::filter), or makes sure that there is none.
     Removal,
 }
 
@@ -88,6 +86,8 @@ pub(crate) struct RoutedValue<'i, 'b> {
     pub(crate) nth: Option<usize>,
     /// The same parts of the record, as a condition reads them.
     pub(crate) tested: FilterInput<'i, 'b>,
+    /// The value as a change event.
+    pub(super) changes: &'i ValueChanges<'i, 'b>,
     pub(crate) doubt: &'i Doubt,
     pub(super) arena: &'b RecordArena,
     pub(super) inference: Inference,
@@ -105,10 +105,13 @@ pub(crate) struct RowStep<'s, 'b> {
     /// The position of the row in the array that `rows` names.
     pub(crate) element: Option<usize>,
     pub(crate) kind: StepKind,
+    /// Whether the row is the state before an update, which was rebuilt from the new row and the changed columns.
+    /// The record key then belongs to the new row.
+    pub(crate) has_rebuilt_row: bool,
 }
 
 /// An action, with the row that it applies to.
-type ActionWithRow<'b> = (RowAction, Option<RowLocation<'b>>);
+pub(super) type ActionWithRow<'b> = (RowAction, Option<RowLocation<'b>>);
 
 impl<'i, 'b> RoutedValue<'i, 'b> {
     /// Returns the mappings that write this value, each with its index.
@@ -127,80 +130,6 @@ impl<'i, 'b> RoutedValue<'i, 'b> {
         }
     }
 
-    #[inline(never)]
-    pub(super) fn for_each_step(
-        &self,
-        on_step: &mut dyn FnMut(&RowStep<'_, 'b>) -> RecordResult,
-    ) -> RecordResult {
-        if self.matched.is_empty() && !self.misses.iter().any(|miss| self.settles_event(miss)) {
-            let is_outside_filter = !self.misses.is_empty();
-            return self.topic.handle_unmatched(
-                self.record,
-                self.value,
-                self.key.as_ref().ok(),
-                is_outside_filter,
-            );
-        }
-
-        for (position, (section, mapping)) in self.mappings().enumerate() {
-            let mut step = |action, element| on_step(&self.step(section, mapping, action, element));
-            let reject = |error| Box::new(mapping.reject(self.record, error, None));
-            match (self.value, &mapping.section.rows) {
-                (None, _) if mapping.tombstones == TombstonePolicy::Write => {
-                    step((RowAction::Write, None), None)?
-                }
-                (None, _)
-                    if self.inference == Inference::UnnamedTombstone
-                        && mapping.may_skip_unnamed(self.tested) => {}
-                (None, _) => {
-                    if deletes_by_tombstone(mapping).map_err(reject)? {
-                        step((RowAction::Delete, None), None)?;
-                    } else if let Some(step) = self.step_of_lone_tombstone(section, mapping) {
-                        on_step(&step)?;
-                    }
-                }
-                (Some(event), _) if mapping.section.is_debezium => {
-                    let Some(action) = self.action_of_event(mapping, event).map_err(reject)? else {
-                        continue;
-                    };
-                    let step = self.step(section, mapping, action, None).unless_key_is_missing();
-
-                    // The delete comes first, because the database may consider the two keys equal.
-                    if let Some(delete) = step.delete_of_old_key() {
-                        on_step(&delete)?;
-                    }
-                    on_step(&step)?;
-                }
-                (Some(value), _) if position < self.delete_count => {
-                    self.for_each_delete(mapping, value, &mut step)?
-                }
-                (Some(_), None) => step((RowAction::Write, Some(RowLocation::TopLevel)), None)?,
-                (Some(value), Some(path)) => {
-                    let old_rows = self.old_rows_with_keys(mapping, value);
-                    self.for_each_nested_row(mapping, value, path, &mut |action, element| {
-                        let step = self.step(section, mapping, action, element);
-                        match step.delete_of_changed_key(&old_rows) {
-                            Some(delete) => {
-                                on_step(&delete)?;
-                                on_step(&RowStep { kind: StepKind::NewKey, ..step })
-                            }
-                            None => on_step(&step),
-                        }
-                    })?
-                }
-            }
-        }
-
-        // Child rows must be deleted before their parents.
-        for miss in self.misses.iter().rev() {
-            let Some(mapping) = self.topic.sections[miss.section].mapping() else { continue };
-            let step =
-                self.step_of_miss(miss, mapping).map_err(|error| mapping.reject(self.record, error, None))?;
-            step.map_or(Ok(()), |step| on_step(&step))?;
-        }
-        Ok(())
-    }
-
     #[inline]
     pub(super) fn step<'s>(
         &'s self,
@@ -209,156 +138,14 @@ impl<'i, 'b> RoutedValue<'i, 'b> {
         (action, location): ActionWithRow<'b>,
         element: Option<usize>,
     ) -> RowStep<'s, 'b> {
-        RowStep { input: self, section, mapping, action, location, element, kind: StepKind::Plain }
+        let (kind, has_rebuilt_row) = (StepKind::Plain, false);
+        RowStep { input: self, section, mapping, action, location, element, kind, has_rebuilt_row }
     }
 
-    /// Returns what a Debezium event does to the table of a mapping, or `None` if it does nothing.
-    pub(super) fn action_of_event(
-        &self,
-        mapping: &Mapping,
-        event: &Document<'b>,
-    ) -> Result<Option<ActionWithRow<'b>>, RecordError> {
-        let deletes = mapping.tombstones == TombstonePolicy::Delete;
-        let is_column = |field: &str| mapping.slot_for(field).is_some();
-
-        Ok(match mapping.section.events.read(event, self.key.as_ref().ok(), &is_column)? {
-            ChangeEvent::Bare(_) if deletes && mapping.ignores_tombstones() => {
-                return Err(RecordError::new(
-                    Reason::Rejected,
-                    format!(
-                        "a flattened event without __deleted: its source signals deletes with tombstones, \
-                         which have no value for table, when, newer and key_from to read. Set \
-                         delete.tombstone.handling.mode=rewrite and replace.null.with.default=false in its \
-                         ExtractNewRecordState transform. If deletes do not matter, set {}",
-                        mapping.delete_none_with_cost()
-                    ),
-                ));
-            }
-            ChangeEvent::Row(row) | ChangeEvent::Bare(row) => Some((RowAction::Write, Some(row))),
-            ChangeEvent::Delete(Some(row)) if mapping.stores_delete_mark(event, row) => {
-                Some((RowAction::Write, Some(row)))
-            }
-            ChangeEvent::Delete(before) if deletes => Some((RowAction::Delete, before)),
-            ChangeEvent::Delete(Some(before)) if mapping.mode == Mode::Insert => {
-                Some((RowAction::Write, Some(before)))
-            }
-            ChangeEvent::Delete(None) if mapping.mode == Mode::Insert => {
-                return Err(RecordError::new(
-                    Reason::MissingField,
-                    "a delete event without a row in its before field",
-                ));
-            }
-            ChangeEvent::Truncate => match mapping.section.truncate {
-                Some(TruncateAction::Apply) => Some((RowAction::Truncate, None)),
-                Some(TruncateAction::Skip) => None,
-                None => return Err(undecided_truncate(&mapping.section, self.record)),
-            },
-            ChangeEvent::Delete(_) | ChangeEvent::Other => None,
-        })
-    }
-
-    /// Takes the steps for the option `rows`, which names an object or an array of objects.
-    fn for_each_nested_row(
-        &self,
-        mapping: &Mapping,
-        value: &Document<'b>,
-        path: &[String],
-        step: &mut dyn FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
-    ) -> RecordResult {
-        let reject = |error| Box::new(mapping.reject(self.record, error, None));
-        let Some(rows) = value.json_at(path).map_err(reject)? else {
-            self.note_null_rows(mapping, path);
-            step((RowAction::Nothing, None), None)?;
-            return self.check_nothing_is_lost(mapping, value, path);
-        };
-
-        let is_null = rows.raw == "null";
-        if mapping.replaces() && !(is_null && mapping.section.null_rows == Some(NullRowsAction::Keep)) {
-            step((RowAction::Clear, None), None)?;
-        } else if is_null {
-            self.note_null_rows(mapping, path);
-        }
-
-        let write = |row| (RowAction::Write, Some(row));
-        match rows.raw.as_bytes() {
-            _ if json::is_null_or_empty_array(rows.raw) => step((RowAction::Nothing, None), None),
-            [b'{', ..] if path.is_empty() => step(write(RowLocation::TopLevel), None),
-            [b'{', ..] => step(write(RowLocation::Nested(rows)), None),
-            [b'[', ..] => {
-                let mut elements = rows.elements().map_err(reject)?.into_iter().enumerate();
-                elements.try_for_each(|(nth, row)| step(write(RowLocation::Nested(row)), Some(nth)))
-            }
-            _ => Err(reject(not_rows(path))),
-        }
-    }
-
-    /// Takes the steps of a value that meets `delete_when`, which delete the rows that it would write.
-    fn for_each_delete(
-        &self,
-        mapping: &Mapping,
-        value: &Document<'b>,
-        step: &mut dyn FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
-    ) -> RecordResult {
-        let reject = |error| Box::new(mapping.reject(self.record, error, None));
-        let delete = |row| (RowAction::Delete, row);
-        let Some(path) = &mapping.section.rows else {
-            return step(delete(Some(RowLocation::TopLevel)), None);
-        };
-
-        // A value without rows still deletes by a key from elsewhere. If it has none, it is a bad record.
-        let rows = value.json_at(path).map_err(reject)?;
-        let Some(rows) = rows.filter(|rows| rows.raw != "null" && !mapping.replaces()) else {
-            return step(delete(None), None);
-        };
-        match rows.raw.as_bytes() {
-            [b'{', ..] if path.is_empty() => step(delete(Some(RowLocation::TopLevel)), None),
-            [b'{', ..] => step(delete(Some(RowLocation::Nested(rows))), None),
-            [b'[', ..] => {
-                let elements = rows.elements().map_err(reject)?;
-                if elements.is_empty() && !mapping.has_key_in_row() {
-                    return step(delete(None), None);
-                }
-                let mut elements = elements.into_iter().enumerate();
-                elements.try_for_each(|(nth, row)| step(delete(Some(RowLocation::Nested(row))), Some(nth)))
-            }
-            _ => Err(reject(not_rows(path))),
-        }
-    }
-
-    /// Rejects a value that has unmapped fields but no rows for any mapping. Its rows may be under another
-    /// name, and the whole record would be lost.
-    fn check_nothing_is_lost(
-        &self,
-        mapping: &Mapping,
-        value: &Document<'b>,
-        path: &[String],
-    ) -> RecordResult {
-        let may_be_lost = mapping.unknown != UnknownFieldPolicy::Ignore && self.lacks_paths_of_rows();
-        let outer = self.outer_projection().filter(|_| may_be_lost);
-        let mut unmapped =
-            outer.and_then(|outer| outer.unmapped_of(value.members().ok()?).ok()).unwrap_or_default();
-        let cut = Cutter::new(Vec::new(), &|path| self.exclusion(path)).unmapped(
-            &mut unmapped,
-            false,
-            value.arena(),
-        );
-        cut.map_err(|fault| mapping.reject(self.record, fault.into(), None))?;
-
-        // The array of a position in the path remains even if nothing is left in it.
-        unmapped.retain(|(name, part)| path.first().is_none_or(|first| first != name) || !part.is_hollow());
-        if unmapped.is_empty() {
-            return Ok(());
-        }
-
-        let fields: Vec<String> =
-            projection::paths(&unmapped).iter().map(|path| names::field(path)).collect();
-        let message = format!(
-            "rows = \"{}\" is missing, and no column is mapped to {} (check the path; if such records have \
-             no data that you need, unknown_fields = \"ignore\" drops them and all fields without a column)",
-            Path::Value(path.to_vec()),
-            names::list(fields.iter().map(String::as_str))
-        );
-        Err(Box::new(mapping.unknown_field_error(self.record, &unmapped, message)))
+    /// Returns whether a miss can change a row.
+    fn may_remove_row(&self, miss: &Miss<'_>) -> bool {
+        matches!(miss.cause, MissCause::HiddenDelete)
+            || self.topic.sections[miss.section].mapping().is_some_and(Mapping::removes_moved_rows)
     }
 
     /// Returns the JSON at a mapping's path in `rows`, unless that path is missing.
@@ -395,8 +182,7 @@ impl<'i, 'b> RoutedValue<'i, 'b> {
     /// Returns whether a condition, or a mapping whose rows are nested, reads this top-level field of the
     /// value.
     fn reads_outside_rows(&self, field: &str) -> bool {
-        let begins_with_field = |place: &FieldPath| matches!(place, FieldPath::Record(Path::Value(names)) if names.first().is_some_and(|name| name == field));
-        self.topic.conditions().any(begins_with_field)
+        self.topic.conditions().any(|place| place.top_level_field() == Some(field))
             || self.mappings().any(|(_, mapping)| {
                 mapping.outer_projection.reads(field) || self.is_outer_key(mapping, field)
             })
@@ -438,30 +224,6 @@ impl<'i, 'b> RoutedValue<'i, 'b> {
     }
 }
 
-/// Offers `apply` only if it is not known to be refused.
-#[cold]
-fn undecided_truncate(section: &TableMappingSection, record: &Record<'_>) -> RecordError {
-    let may_apply = record.partition() == 0 && section.soft.is_none() && section.newer.is_none();
-    let other_answer = match may_apply {
-        true => {
-            ". If the topic has only one partition, and the table has no other source, set truncate = \"apply\", \
-             which deletes all its rows"
-        }
-        false => ", and delete the rows that the source no longer has",
-    };
-
-    let message = "the source's table was truncated. To keep the rows of this table, set truncate = \"skip\"";
-    RecordError::undecided(Decision::Truncate, format!("{message}{other_answer}"))
-}
-
-fn not_rows(path: &[String]) -> RecordError {
-    let path = Path::Value(path.to_vec());
-    RecordError::new(
-        Reason::WrongType,
-        format!("rows = \"{path}\": that field is neither an object nor an array"),
-    )
-}
-
 impl<'b> RowStep<'_, 'b> {
     /// Returns the row as JSON. This prints the value if it is the row and was not decoded from JSON.
     pub(crate) fn row(&self) -> Option<JsonNode<'b>> {
@@ -473,6 +235,22 @@ impl<'b> RowStep<'_, 'b> {
             RowLocation::TopLevel => self.input.value?.schema,
             RowLocation::Nested(row) => row.schema,
         }
+    }
+
+    /// Returns the change that the step's mapping finds in its value.
+    pub(super) fn change(&self) -> Option<Change<'b>> {
+        self.input.changes.for_mapping(self.mapping).ok()?
+    }
+
+    /// Returns whether the value is a delete event of Debezium, whatever the mapping makes of it.
+    pub(crate) fn is_for_delete_event(&self) -> bool {
+        self.input.changes.is(Op::Delete)
+    }
+
+    /// Returns the program that has read the row from MySQL's binary log.
+    pub(crate) fn binlog_tool(&self) -> Option<BinlogTool> {
+        let is_row = |path: &&[String]| *path == [binlog::ROWS] || *path == [binlog::OLD_ROWS];
+        self.mapping.section.rows.as_deref().filter(is_row).and_then(|_| BinlogTool::of(self.input.value?))
     }
 
     /// Returns whether the step has a row, and that row is an object.
@@ -502,7 +280,7 @@ impl<'b> RowStep<'_, 'b> {
     pub(crate) fn is_inferred_delete(&self) -> bool {
         match self.kind {
             StepKind::Plain | StepKind::NewKey => false,
-            StepKind::OldKey => !self.mapping.section.is_debezium,
+            StepKind::OldKey => self.has_rebuilt_row,
             StepKind::LoneTombstone | StepKind::HiddenDelete => true,
             StepKind::Removal => self.action != RowAction::ExpectNoRow,
         }

@@ -15,7 +15,6 @@ use oncesink_engine::Reason;
 use oncesink_engine::internal::Decision;
 
 use super::step::{Inference, RoutedValue, RowAction, RowStep, StepKind};
-use super::topic::TableRoute;
 use crate::config::FilterInput;
 use crate::decode::error::RecordError;
 use crate::dialect::types::{ColumnType, KEY_LENGTH};
@@ -32,15 +31,6 @@ pub(crate) fn describe_lone_tombstone(obstacle: &str) -> String {
 }
 
 impl Mapping {
-    /// Returns whether the mapping ignores tombstones, but would miss a delete if it ignored a lone one.
-    pub(super) fn needs_lone_tombstones(&self) -> bool {
-        self.applies_delete_events()
-            && self.ignores_tombstones()
-            && !self.section.events.skips_tombstones()
-            && (self.is_open() || (self.is_stand_in() && self.section.names_table_by_value()))
-            && self.section.when.may_take_delete_events()
-    }
-
     /// Returns whether a tombstone lacks a header of this mapping's pattern, and a delete event would make it
     /// unnecessary.
     pub(super) fn may_skip_unnamed(&self, tombstone: FilterInput<'_, '_>) -> bool {
@@ -103,26 +93,6 @@ impl<'b> RoutedValue<'_, 'b> {
         }
         None
     }
-}
-
-/// Returns the indices of the mappings that need lone tombstones. Each comes with whether the value of a
-/// delete event decides if the mapping takes it.
-pub(super) fn lone_tombstone_takers(sections: &[TableRoute]) -> Vec<(usize, bool)> {
-    let mut takers = Vec::new();
-    let mut follows_filtering_skip = false;
-
-    for (index, section) in sections.iter().enumerate() {
-        match section {
-            TableRoute::Skip(when) => {
-                follows_filtering_skip |= when.reads_value() && when.may_take_delete_events()
-            }
-            TableRoute::Write(mapping) if mapping.needs_lone_tombstones() => {
-                takers.push((index, follows_filtering_skip || mapping.section.when.reads_value()));
-            }
-            TableRoute::Write(_) => {}
-        }
-    }
-    takers
 }
 
 /// Returns whether a tombstone deletes a row of this mapping. Fails if the mapping does not accept

@@ -8,25 +8,16 @@
 //! - An *envelope* is the object `{"schema": ..., "payload": ...}` in which Kafka Connect wraps JSON. To
 //!   *open* or *unwrap* it is to use its payload as the value.
 
-use std::collections::BTreeSet;
+mod tested_fields;
+pub(super) mod watchers;
+
 use std::sync::Arc;
 
-use oncesink_engine::internal::manual::{CHANGES_THAT_A_COPY_MISSES, FILTERING_CHANGE_EVENTS};
-use oncesink_engine::internal::names;
-use oncesink_engine::internal::path::Path;
-use oncesink_engine::{BadRecord, Record};
-
-use super::moved::filtered_copies;
+use self::watchers::{filtered_copies, is_in_key_or_row, lone_tombstone_takers};
 use super::patterns::PatternRoutes;
-use super::step::RecordResult;
-use super::tombstones::lone_tombstone_takers;
 use crate::config::{FieldPath, FilterInput, RecordFilter};
-use crate::decode::change_tools::change_tool;
 use crate::decode::csv::CsvFormat;
-use crate::decode::debezium::ChangeEvent;
-use crate::decode::document::Document;
 use crate::decode::error::RecordError;
-use crate::decode::key::RecordKey;
 use crate::decode::text::{TextDecoder, TextFormat};
 use crate::map::mapping::{Mapping, TombstonePolicy, UnknownFieldPolicy};
 use crate::map::projection::Projection;
@@ -90,7 +81,7 @@ impl TableRoute {
     }
 
     /// Returns whether this mapping writes, and its `when` has `exists = false`.
-    pub(super) fn tests_absence(&self) -> bool {
+    fn tests_absence(&self) -> bool {
         self.mapping().is_some() && self.when().absent_paths().next().is_some()
     }
 
@@ -123,6 +114,10 @@ pub(crate) struct TopicRoutes {
     pub(super) lone_tombstone_takers: Vec<(usize, bool)>,
     /// The result of [`filtered_copies`].
     pub(super) filtered_copies: Vec<usize>,
+    /// Whether a change event can [miss](super::filter) a mapping.
+    pub(super) filters_changes: bool,
+    /// Whether a mapping that writes has `exists = false` in its `when`.
+    pub(super) tests_absence: bool,
 }
 
 impl TopicRoutes {
@@ -131,7 +126,9 @@ impl TopicRoutes {
             |index: &usize| sections[*index].mapping().is_none_or(|one| one.section.named_table().is_none());
         let mut topic = Self {
             configured: (0..sections.len()).filter(is_configured).collect(),
-            patterns: PatternRoutes::all(&sections),
+            patterns: PatternRoutes::all(sections.iter().map(TableRoute::mapping)),
+            filters_changes: false,
+            tests_absence: sections.iter().any(TableRoute::tests_absence),
             lone_tombstone_takers: lone_tombstone_takers(&sections),
             filtered_copies: filtered_copies(&sections),
             sections,
@@ -140,6 +137,11 @@ impl TopicRoutes {
             typed_marks: Vec::new(),
         };
         topic.find_columns_of_marks();
+
+        let tests_key_or_row =
+            |(_, route): (usize, &TableRoute)| route.when().field_paths().any(is_in_key_or_row);
+        topic.filters_changes = !topic.filtered_copies.is_empty()
+            || (topic.is_debezium() && topic.among(&topic.configured).any(tests_key_or_row));
 
         let reads_parts = |mapping: &Mapping| {
             mapping.section.rows.is_some()
@@ -221,7 +223,7 @@ impl TopicRoutes {
     }
 
     pub(super) fn has_condition_on_key(&self) -> bool {
-        self.conditions().any(|field_path| matches!(field_path, FieldPath::Record(Path::Key(_))))
+        self.conditions().any(FieldPath::is_in_key)
     }
 
     /// Returns whether keys are only stored as bytes. The first bytes of such a key may look like a schema ID
@@ -297,91 +299,6 @@ impl TopicRoutes {
             optional_values: 0, // Only CSV has optional values.
             marks_blank_lines: false,
         })
-    }
-
-    /// Turns an error into a bad record, which is attributed to the topic's mapping if there is only one.
-    #[cold]
-    pub(super) fn reject(&self, record: &Record<'_>, error: RecordError) -> Box<BadRecord> {
-        Box::new(match self.sections.as_slice() {
-            [TableRoute::Write(mapping)] => mapping.reject(record, error, None),
-            _ => error.into_bad_record(record),
-        })
-    }
-
-    /// Handles a value that cannot be decoded. That is not an error if the record is skipped before any
-    /// mapping needs its value.
-    #[cold]
-    pub(super) fn skip_or_reject<'b>(
-        &self,
-        record: &Record<'b>,
-        key: &Result<RecordKey<'b>, RecordError>,
-        error: RecordError,
-    ) -> RecordResult {
-        let input = FilterInput {
-            record,
-            value: None,
-            key,
-            is_debezium: self.is_debezium(),
-            csv: None,
-            typed_marks: &[],
-        };
-        // A condition that cannot be evaluated does not rule its mapping out.
-        let may_match = |section: &&TableRoute| section.when().fits(input) != Ok(false);
-
-        // Skip the record only if the first mapping that may match is a skip, and its condition certainly
-        // holds without the value.
-        match self.among(&self.configured).map(|(_, route)| route).find(may_match) {
-            Some(TableRoute::Skip(when)) if !when.reads_value() && when.fits(input) == Ok(true) => Ok(()),
-            _ => Err(self.reject(record, error)),
-        }
-    }
-
-    /// Handles a record that no mapping takes. That is an error, unless it is a Debezium record that is not
-    /// about a row, such as a heartbeat.
-    #[cold]
-    pub(super) fn handle_unmatched<'b>(
-        &self,
-        record: &Record<'_>,
-        value: Option<&Document<'b>>,
-        key: Option<&RecordKey<'b>>,
-        is_outside_filter: bool,
-    ) -> RecordResult {
-        let event = value.filter(|_| self.is_debezium()).and_then(|value| ChangeEvent::read(value, key).ok());
-        if matches!(event, Some(ChangeEvent::Other)) {
-            return Ok(());
-        }
-        let is_delete =
-            matches!(event, Some(ChangeEvent::Delete(_))) || (self.is_debezium() && value.is_none());
-
-        let field_paths = self.among(&self.configured).flat_map(|(_, route)| route.when().field_paths());
-        let field_paths: BTreeSet<String> = field_paths.map(ToString::to_string).collect();
-        let advice: &str = match value.and_then(|value| change_tool(value.node().raw)) {
-            Some(tool) => &format!(
-                "Correct the condition, or add a mapping. Skipping an event of {tool} can hide a change, so see \
-                 {CHANGES_THAT_A_COPY_MISSES}"
-            ),
-            _ if is_outside_filter => &format!(
-                "It is outside the filter of a copy, whose table may have its row. {}",
-                super::moved::ANSWERS
-            ),
-            _ if is_delete => &format!(
-                "It is a delete, which can lack the old values of its row. See {FILTERING_CHANGE_EVENTS}"
-            ),
-            _ if event.is_some() => {
-                "Correct the condition, or add a mapping. If the source has renamed a tested column, change when, \
-                 because skipping its events would leave outdated rows. Otherwise, a final mapping with \
-                 mode = \"skip\" drops all other records"
-            }
-            _ => {
-                "Correct the condition, or add a mapping. If no other records are needed, a final mapping with \
-                 mode = \"skip\" drops them all"
-            }
-        };
-        let message = format!(
-            "it matches the when condition of no table mapping (they test {}). {advice}",
-            names::list(field_paths.iter().map(String::as_str))
-        );
-        Err(Box::new(RecordError::unknown_record(message).into_bad_record(record)))
     }
 }
 

@@ -8,22 +8,6 @@ use super::doubt::Doubt;
 use super::step::{RoutedValue, RowStep};
 use crate::row::RowBuilder;
 
-impl RoutedValue<'_, '_> {
-    /// Returns the decision that each mapping needs before it can take a step, as for a tombstone. Routing
-    /// itself ends at the first one.
-    pub(crate) fn undecided_mappings(&self) -> Vec<BadRecord> {
-        let doubt = Doubt::default();
-        let error_of = |(position, section): (usize, &usize)| {
-            let (matched, delete_count) =
-                (std::slice::from_ref(section), usize::from(position < self.delete_count));
-            RoutedValue { matched, delete_count, doubt: &doubt, ..*self }.for_each_step(&mut |_| Ok(())).err()
-        };
-
-        let errors = self.matched.iter().enumerate().filter_map(error_of).map(|bad| *bad);
-        errors.filter(|bad| bad.decision.is_some()).collect()
-    }
-}
-
 impl RowStep<'_, '_> {
     /// Returns the key of this step's row, or `None` if its columns do not accept it.
     pub(super) fn converted_key(&self) -> Option<Vec<u8>> {

@@ -329,7 +329,9 @@ impl<'b> RowBuilder<'b> {
         match mark.map(|field| self.arena.json(field.value)) {
             _ if step.mapping.tombstones == TombstonePolicy::Write => Ok(step.input.value.is_none()),
             _ if step.action == RowAction::Delete => Ok(true),
-            _ if step.input.value.is_some_and(|value| events.writes_deleted_row(value)) => Ok(true),
+            _ if (events.keeps_flat_rows() || events.writes_deletes()) && step.is_for_delete_event() => {
+                Ok(true)
+            }
             Some("true" | "\"true\"") => Ok(true),
             None | Some("null" | "false" | "\"false\"") => Ok(false),
             Some(_) => Err(invalid_delete_mark()),

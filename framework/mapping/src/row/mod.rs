@@ -323,7 +323,7 @@ impl<'b> RowBuilder<'b> {
             };
         }
 
-        if step.kind == StepKind::OldKey && !mapping.section.is_debezium {
+        if step.has_rebuilt_row {
             self.take_old_key_from_row(step);
         }
         Ok(())

@@ -2,7 +2,7 @@
 
 use super::{RowBuilder, reject_column};
 use crate::map::source::ColumnSource;
-use crate::route::missed::is_blank_text;
+use crate::route::filter::is_blank_text;
 use crate::route::step::{RecordResult, RowAction, RowStep, StepKind};
 
 impl<'b> RowBuilder<'b> {

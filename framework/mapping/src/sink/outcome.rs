@@ -14,9 +14,9 @@ use crate::batch::changes::RecordPosition;
 use crate::batch::encode::{missing_rows, none_unmatched};
 use crate::decode::error::RecordError;
 use crate::dialect::mode::Mode;
-use crate::route::moved::describe_moved_row;
+use crate::route::misses::describe_moved_row;
+use crate::route::moved_keys::MOVED_KEY;
 use crate::route::tombstones::describe_lone_tombstone;
-use crate::route::unkeyed::MOVED_KEY;
 use crate::table::column::Table;
 
 /// The `changes_index` of a step, and a record whose row it did not find.

@@ -7,9 +7,9 @@ use serde::de::{self, DeserializeOwned, IgnoredAny, Visitor};
 
 use super::deserializer::{Role, ValueDeserializer};
 use super::{read_key, value_of};
+use crate::change::{Op, debezium};
 use crate::convert::{ConversionContext, ValueProducerKind};
 use crate::decode::arena::RecordArena;
-use crate::decode::debezium::ChangeEvent;
 use crate::decode::document::{Document, DocumentDecoder, RowLocation};
 use crate::decode::error::RecordError;
 use crate::decode::key::RecordKey;
@@ -85,27 +85,21 @@ pub(super) fn read<'b, K: DeserializeOwned, R: DeserializeOwned, B: DeserializeO
     let before = |location: Option<_>| location.map(|at| read_row(event, at, "before", context)).transpose();
     let is_column = |name: &str| field_names::<R>().contains(&name);
 
-    Ok(match ChangeEvent::read_for_table(event, key.as_ref().ok(), &is_column)? {
-        ChangeEvent::Row(after) | ChangeEvent::Bare(after) => {
-            let (op, old) = match after {
-                RowLocation::TopLevel => (event.field("__op")?, None),
-                RowLocation::Nested(_) => (event.field("op")?, event.field("before")?),
-            };
-            Change::Upsert {
-                operation: match op.map(|op| op.raw) {
-                    Some("\"c\"") => Operation::Create,
-                    Some("\"r\"") => Operation::Read,
-                    Some("\"u\"") => Operation::Update,
-                    _ => Operation::Unknown,
-                },
-                key: typed_key()?,
-                before: before(old.filter(|old| old.raw != "null").map(RowLocation::Nested))?,
-                after: read_row(event, after, "after", context)?,
-            }
-        }
-        ChangeEvent::Delete(old) => Change::Delete { key: typed_key()?, before: before(old)? },
-        ChangeEvent::Truncate => Change::Truncate,
-        ChangeEvent::Other => Change::Metadata,
+    let change = debezium::read_for_table(event, key.as_ref().ok(), &is_column)?;
+    let (operation, after) = match (change.op, change.row) {
+        (Op::Delete, old) => return Ok(Change::Delete { key: typed_key()?, before: before(old)? }),
+        (Op::Truncate, _) => return Ok(Change::Truncate),
+        (Op::Other, _) | (_, None) => return Ok(Change::Metadata),
+        (Op::Create, Some(row)) => (Operation::Create, row),
+        (Op::Read, Some(row)) => (Operation::Read, row),
+        (Op::Update, Some(row)) => (Operation::Update, row),
+        (Op::Unknown, Some(row)) => (Operation::Unknown, row),
+    };
+    Ok(Change::Upsert {
+        operation,
+        key: typed_key()?,
+        before: before(change.old_row(event).map(|(old, _)| RowLocation::Nested(old)))?,
+        after: read_row(event, after, "after", context)?,
     })
 }
 

@@ -5,11 +5,12 @@ use std::collections::{BTreeSet, HashMap};
 use oncesink_engine::internal::manual::SCHEMA_FILES;
 use oncesink_engine::{Record, command_hints};
 
+use crate::change::tools::change_tool;
+use crate::change::{Change, Op, debezium};
 use crate::config::naming::suggests_identifier;
 use crate::decode::arena::RecordArena;
-use crate::decode::change_tools::change_tool;
 use crate::decode::csv::{CsvFormat, json_number};
-use crate::decode::debezium::{ChangeEvent, SourceDatabase, is_unavailable, source_database};
+use crate::decode::debezium::{SourceDatabase, is_unavailable, source_database};
 use crate::decode::document::{Document, DocumentDecoder, JsonNode};
 use crate::decode::error::RecordError;
 use crate::decode::json::{self};
@@ -149,9 +150,9 @@ impl<'b> RecordSample<'b> {
         if !self.is_debezium {
             return self.rows.push(value.node());
         }
-        match ChangeEvent::read(value, key) {
-            Ok(ChangeEvent::Row(row) | ChangeEvent::Bare(row)) => self.rows.push(value.row(row)),
-            Ok(ChangeEvent::Delete(before)) => self.deleted_rows.extend(before.map(|row| value.row(row))),
+        match debezium::read(value, key) {
+            Ok(Change { op: Op::Delete, row, .. }) => self.deleted_rows.extend(row.map(|row| value.row(row))),
+            Ok(Change { row: Some(row), .. }) => self.rows.push(value.row(row)),
             _ => return,
         }
         self.source_database = self.source_database.or_else(|| source_database(value));
@@ -238,13 +239,12 @@ fn explain_unreadable(why: String, records: &[Record<'_>], csv_fields: &[String]
 /// Returns whether a value is a change event. Returns `None` for heartbeats and similar messages, which may
 /// outnumber the other records.
 fn is_event<'b>(value: &Document<'b>, key: Option<&RecordKey<'b>>) -> Option<bool> {
-    Some(match ChangeEvent::read(value, key) {
-        Ok(ChangeEvent::Other) => return None,
-        Ok(ChangeEvent::Bare(row)) => {
-            let name = value.row(row).schema.and_then(|schema| schema.name.as_deref());
-            let is_named = name.is_some_and(|name| name.ends_with(".Value"))
-                && key.and_then(RecordKey::members).is_some();
-            is_named || matches!(value.field("__op"), Ok(Some(_)))
+    Some(match debezium::read(value, key) {
+        Ok(Change { op: Op::Other, .. }) => return None,
+        // Only its schema can tell such an event from any other record.
+        Ok(Change { op: Op::Unknown, notation, .. }) if !notation.marks_deletes => {
+            let name = value.schema.and_then(|schema| schema.name.as_deref());
+            name.is_some_and(|name| name.ends_with(".Value")) && key.and_then(RecordKey::members).is_some()
         }
         event => event.is_ok(),
     })

@@ -17,8 +17,8 @@
 use oncesink_engine::Reason;
 
 use super::{Search, starts_with};
+use crate::change::tools::is_change_event;
 use crate::decode::BRANCH_FIELD;
-use crate::decode::change_tools::is_change_event;
 use crate::decode::document::JsonNode;
 use crate::decode::json;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};

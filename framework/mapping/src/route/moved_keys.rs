@@ -1,9 +1,8 @@
-//! Finds the old row of a change event if a key column comes from the row, and deletes it if that has changed.
+//! Finds the events that may miss their rows, because a key column comes from the row and the event lacks its old
+//! value.
 
-use crate::decode::debezium::ChangeEvent;
-use crate::decode::document::RowLocation;
+use super::step::{RowAction, RowStep, StepKind};
 use crate::map::unkeyed::PLACEHOLDERS;
-use crate::route::step::{RowAction, RowStep, StepKind};
 
 /// The message for an event that has not found its row, while another row may be that of its source row.
 pub(crate) const MOVED_KEY: &str = "no row has both the key and the record key of this event, but another row \
@@ -11,31 +10,6 @@ pub(crate) const MOVED_KEY: &str = "no row has both the key and the record key o
     rows. If the key holds versions or tenants, set moved_rows = \"keep\"";
 
 impl RowStep<'_, '_> {
-    /// Returns the delete that must precede this step, if the step is an update that changes a key column.
-    #[inline]
-    pub(crate) fn delete_of_old_key(&self) -> Option<Self> {
-        let mapping = self.mapping;
-        if !mapping.takes_delete_key_from_before || self.action != RowAction::Write {
-            return None;
-        }
-        let Some(RowLocation::Nested(after)) = self.location else { return None };
-        let before = self.input.value?.field("before").ok()??;
-
-        let old = mapping.key_values(before.raw);
-        let is_known = old.iter().all(|(_, raw)| raw.is_some_and(|raw| raw != "null"));
-        if !is_known || old == mapping.key_values(after.raw) {
-            return None;
-        }
-        // The write then deletes all other rows of its record key.
-        if mapping.removes_moved_rows() && self.has_record_key() {
-            return None;
-        }
-
-        let location = Some(RowLocation::Nested(before));
-        let delete = Self { action: RowAction::Delete, location, kind: StepKind::OldKey, ..*self };
-        (!delete.has_same_key_as(self)).then_some(delete)
-    }
-
     /// Turns a delete that lacks a value for a key column into a lookup of its record key.
     #[inline]
     pub(super) fn unless_key_is_missing(self) -> Self {
@@ -54,12 +28,8 @@ impl RowStep<'_, '_> {
         match self.action {
             RowAction::Delete => self.kind != StepKind::OldKey || self.key_may_be_placeholder(),
             _ if self.operation() == Some("u") => {
-                let before = self
-                    .input
-                    .value
-                    .filter(|_| !self.is_at_top())
-                    .and_then(|event| event.field("before").ok()?);
-                !before.is_some_and(|before| self.has_key_values(before.raw))
+                let old_row = self.change().and_then(|change| change.old_row(self.input.value?));
+                !old_row.is_some_and(|(row, _)| self.has_key_values(row.raw))
             }
             // Only these mappings write the row of a delete event.
             _ if self.mapping.section.events.writes_deletes()
@@ -71,19 +41,13 @@ impl RowStep<'_, '_> {
         }
     }
 
-    pub(super) fn is_for_delete_event(&self) -> bool {
-        self.input
-            .value
-            .is_some_and(|event| matches!(ChangeEvent::read(event, None), Ok(ChangeEvent::Delete(_))))
-    }
-
     /// Returns whether a row has a value for each key column that comes from the row.
-    fn has_key_values(&self, row: &str) -> bool {
+    pub(super) fn has_key_values(&self, row: &str) -> bool {
         self.mapping.key_values(row).iter().all(|(_, raw)| raw.is_some_and(|raw| raw != "null"))
     }
 
     /// Returns whether the mapping finds the rows of this event by its record key too.
-    fn has_record_key(&self) -> bool {
+    pub(super) fn has_record_key(&self) -> bool {
         let mut columns = Vec::new();
         if let Ok(key) = self.input.key {
             self.mapping.find_record_key_columns(key, &mut columns);

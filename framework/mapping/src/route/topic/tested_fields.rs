@@ -5,7 +5,7 @@
 
 use oncesink_engine::internal::path::Path;
 
-use super::topic::{TableRoute, TopicRoutes};
+use super::{TableRoute, TopicRoutes};
 use crate::config::{CsvFields, FieldPath, RecordFilter};
 use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
