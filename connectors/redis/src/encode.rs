@@ -55,6 +55,14 @@ impl RowConsumer for OperationEncoder<'_> {
             return Ok(());
         }
 
+        if row.is_outside_filter() {
+            // Such rows come last, so all operations that take the event are known.
+            let is_taken = self.operations[self.record_start..].iter().any(|other| other.covers(&operation));
+            if is_taken || !row.confirm_removal() {
+                return Ok(());
+            }
+        }
+
         // Different values can render alike, as two times of one day do in `${row.at|date}`.
         self.operations.extend(self.old_key.take().filter(|delete| !delete.has_same_target(&operation)));
         self.operations.push(operation);

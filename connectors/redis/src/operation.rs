@@ -105,6 +105,11 @@ impl Operation {
         self.key == other.key && self.change.member() == other.change.member()
     }
 
+    /// Returns whether this operation decides what becomes of another one's key, or of its member.
+    pub(crate) fn covers(&self, other: &Self) -> bool {
+        self.has_same_target(other) || (self.key == other.key && self.change == Change::Delete)
+    }
+
     pub(crate) fn bad_record(&self, reason: Reason, why: &str) -> BadRecord {
         let mut bad =
             BadRecord::new(self.place.clone(), self.offset, reason, format!("{}: {why}", self.name));

@@ -308,11 +308,28 @@ impl<'b> ExtractedRow<'_, 'b> {
     /// Returns what the record asks for.
     pub fn action(&self) -> Action {
         match self.step.action {
-            RowAction::Delete | RowAction::Clear => Action::Delete,
+            RowAction::Delete | RowAction::Clear | RowAction::ExpectNoRow => Action::Delete,
             RowAction::Truncate => Action::Truncate,
-            // The last two never reach a consumer.
-            RowAction::Write | RowAction::Nothing | RowAction::ExpectNoRow => Action::Write,
+            // The last one never reaches a consumer.
+            RowAction::Write | RowAction::Nothing => Action::Write,
         }
+    }
+
+    /// Returns whether this deletes the entity of a change event that is outside the section's filter. It must be
+    /// dropped if another section has taken the event for the same entity, and must otherwise be
+    /// [confirmed](Self::confirm_removal).
+    pub fn is_outside_filter(&self) -> bool {
+        matches!(self.step.kind, StepKind::Removal | StepKind::HiddenDelete)
+            && self.action() == Action::Delete
+    }
+
+    /// Returns whether the user wants such an entity deleted. If the user has not said, the record becomes bad.
+    pub fn confirm_removal(&self) -> bool {
+        let is_undecided = self.step.action == RowAction::ExpectNoRow;
+        if is_undecided {
+            self.step.doubt_unknown_row();
+        }
+        !is_undecided
     }
 
     /// Returns whether this deletes the old key of an update. The next row then writes the new key.

@@ -269,6 +269,7 @@ fn table_mapping(
         "when": options.when,
         "rows": options.rows,
         "null_rows": options.null_rows,
+        "moved_rows": options.moved_rows,
         "format": options.format,
         "flattened": options.flattened,
         "delete_events": options.delete_events,

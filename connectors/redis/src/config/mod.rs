@@ -148,6 +148,7 @@ struct OperationOptions {
     when: Option<Value>,
     rows: Option<String>,
     null_rows: Option<String>,
+    moved_rows: Option<String>,
     format: Option<String>,
     truncate: Option<TruncateOption>,
     flattened: Option<String>,
@@ -203,6 +204,7 @@ impl OperationOptions {
             ("times", self.times.is_some(), command != Skip, None),
             ("rows", self.rows.is_some(), command != Skip, None),
             ("null_rows", self.null_rows.is_some(), is(&[Set, Hset, Zadd]), None),
+            ("moved_rows", self.moved_rows.is_some(), is(&[Set, Hset, Zadd]), None),
             ("delete", self.delete.is_some(), command != Skip, None),
             ("ignore_key_fields", self.ignore_key_fields.is_some(), is(&[Set, Del, Hset, Zadd]), None),
         ];

@@ -11,6 +11,7 @@ mod conformance;
 mod decisions;
 mod fixture;
 mod integrity;
+mod moved_rows;
 mod nulls;
 mod operations;
 mod server;

@@ -38,6 +38,21 @@ pub(crate) enum Op {
     Other,
 }
 
+impl Op {
+    /// Parses one of Debezium's letters.
+    pub(crate) fn from_letter(letter: &str) -> Option<Self> {
+        Some(match letter {
+            "c" => Self::Create,
+            "r" => Self::Read,
+            "u" => Self::Update,
+            "d" => Self::Delete,
+            "t" => Self::Truncate,
+            "m" => Self::Other,
+            _ => return None,
+        })
+    }
+}
+
 /// What the old row of an update contains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OldRow {

@@ -75,15 +75,8 @@ pub(super) fn read<'b>(value: &Document<'b>) -> Result<Change<'b>, RecordError> 
 
 /// Parses the JSON of the field `op`, which a flattened event repeats in `__op`.
 pub(super) fn parse_op(raw: &str) -> Result<Op, RecordError> {
-    Ok(match raw {
-        "\"c\"" => Op::Create,
-        "\"r\"" => Op::Read,
-        "\"u\"" => Op::Update,
-        "\"d\"" => Op::Delete,
-        "\"t\"" => Op::Truncate,
-        "\"m\"" => Op::Other,
-        _ => return Err(malformed("whose op is not c, r, u, d, t or m")),
-    })
+    let letter = raw.strip_prefix('"').and_then(|raw| raw.strip_suffix('"'));
+    letter.and_then(Op::from_letter).ok_or_else(|| malformed("whose op is not c, r, u, d, t or m"))
 }
 
 #[cold]

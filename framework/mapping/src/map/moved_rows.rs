@@ -23,7 +23,8 @@ impl Mapping {
     fn mirrors_source(&self) -> bool {
         let applies_tombstones = self.tombstones == TombstonePolicy::Delete && !self.ignores_tombstones();
         self.section.is_copy()
-            && !self.is_selection()
+            // The command `del` of Redis finds its key as an upsert does, but stores nothing.
+            && self.overwrites
             && (self.section.moved_rows.is_some() || self.applies_delete_events() || applies_tombstones)
     }
 

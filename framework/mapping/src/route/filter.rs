@@ -78,8 +78,8 @@ pub(super) struct Filter<'f, 'i, 'b> {
     /// The indices of the sections before the mapping.
     pub(super) earlier: &'f [usize],
     pub(super) input: FilterInput<'i, 'b>,
-    /// Whether a zero time meets `exists = false` in `when`.
-    pub(super) accepts_zero_times: bool,
+    /// Whether the value meets the conditions as they are written. A zero time then meets `exists = false`.
+    pub(super) is_met: bool,
 }
 
 impl<'b> Filter<'_, '_, 'b> {
@@ -121,8 +121,7 @@ impl<'b> Filter<'_, '_, 'b> {
     fn apply(&self, result: &dyn Fn(FieldTest<'_>, bool) -> TestResult) -> Option<Outcome> {
         let mut outcome = Outcome::default();
 
-        let is_waived =
-            |test: &FieldTest<'_>| self.accepts_zero_times && test.fails_for_zero_time(self.input);
+        let is_waived = |test: &FieldTest<'_>| self.is_met && test.fails_for_zero_time(self.input);
         for test in self.when.tests().filter(|test| !is_waived(test)) {
             match result(test, false) {
                 TestResult { is_met: Some(true), .. } => {}

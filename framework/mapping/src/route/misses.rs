@@ -9,6 +9,7 @@ use oncesink_engine::internal::Decision;
 use super::filter::MissCause;
 use super::step::{RoutedValue, RowAction, RowStep, StepKind};
 use super::verdicts::Miss;
+use crate::change::Op;
 use crate::config::MovedRowsAction;
 use crate::decode::debezium::FULL_IDENTITY;
 use crate::decode::error::RecordError;
@@ -16,6 +17,8 @@ use crate::map::mapping::Mapping;
 
 pub(super) const ANSWERS: &str = "To delete such rows, set moved_rows = \"remove\", which needs one source row \
     for each record key, and REPLICA IDENTITY FULL to test large values. To leave them, set moved_rows = \"keep\"";
+
+const CANNOT_LOOK_UP: &str = "this connector cannot look its row up";
 
 /// Returns the message for an event outside the filter whose row exists.
 pub(crate) fn describe_moved_row() -> String {
@@ -73,14 +76,17 @@ impl RowStep<'_, '_> {
     fn into_removal(self) -> Option<Self> {
         let step = Self { kind: StepKind::Removal, ..self };
         let mapping = step.mapping;
-        if !mapping.is_open() {
+        let must_assume_row = step.action != RowAction::Delete && !mapping.can_find_rows;
+        // Only a later change takes a row out of the filter. Such a connector could otherwise not filter at all.
+        let is_new_row =
+            || step.action == RowAction::ExpectNoRow && matches!(step.op(), Op::Create | Op::Read);
+        if !mapping.is_open() || (must_assume_row && is_new_row()) {
             return None;
         }
 
         let obstacle = match step.try_row() {
-            Ok(()) if step.action != RowAction::Delete && !mapping.can_find_rows => {
-                "this connector cannot look its row up".to_owned()
-            }
+            // The consumer of a selection decides, because only it knows which of its keys are equal.
+            Ok(()) if must_assume_row && !mapping.is_selection() => CANNOT_LOOK_UP.to_owned(),
             Ok(()) => return Some(step),
             Err(bad) if bad.reason == Reason::Ambiguous => return Some(step),
             // No event with such a key can have written a row, so it belongs to another source table.
@@ -88,15 +94,24 @@ impl RowStep<'_, '_> {
             Err(bad) => bad.message,
         };
 
-        let why = match mapping.removes_moved_rows() {
+        step.doubt_removal(&obstacle);
+        None
+    }
+
+    /// Notes that the row of this removal may exist, and that the target cannot find out.
+    pub(crate) fn doubt_unknown_row(&self) {
+        self.doubt_removal(CANNOT_LOOK_UP);
+    }
+
+    fn doubt_removal(&self, obstacle: &str) {
+        let why = match self.mapping.removes_moved_rows() {
             true => format!(
                 "this event is outside the filter in when, and its row cannot be removed: {obstacle}. To leave \
                  such rows, set moved_rows = \"keep\""
             ),
             false => format!("this event is outside the filter in when, and {obstacle}. {ANSWERS}"),
         };
-        step.doubt(Decision::MovedRow, &why);
-        None
+        self.doubt(Decision::MovedRow, &why);
     }
 
     /// Returns whether the mapping would reject every event with the key of this one.

@@ -2,6 +2,7 @@
 //! value.
 
 use super::step::{RowAction, RowStep, StepKind};
+use crate::change::Op;
 use crate::map::unkeyed::PLACEHOLDERS;
 
 /// The message for an event that has not found its row, while another row may be that of its source row.
@@ -27,7 +28,7 @@ impl RowStep<'_, '_> {
     pub(crate) fn may_miss_its_row(&self) -> bool {
         match self.action {
             RowAction::Delete => self.kind != StepKind::OldKey || self.key_may_be_placeholder(),
-            _ if self.operation() == Some("u") => {
+            _ if self.op() == Op::Update => {
                 let old_row = self.change().and_then(|change| change.old_row(self.input.value?));
                 !old_row.is_some_and(|(row, _)| self.has_key_values(row.raw))
             }

@@ -3,6 +3,7 @@
 
 use oncesink_engine::internal::Decision;
 
+use crate::change::Op;
 use crate::map::key_fields::SOURCE_TABLE;
 use crate::route::step::{RowAction, RowStep, StepKind};
 use crate::value::Value;
@@ -97,7 +98,13 @@ impl RowStep<'_, '_> {
             && source_table.is_none_or(|table| self.input.record.topic().rsplit('.').next() != Some(table))
     }
 
-    pub(super) fn operation(&self) -> Option<&str> {
+    /// Returns the operation of the step's event. A flattened one may have it in a header.
+    pub(super) fn op(&self) -> Op {
+        let stated = self.change().map(|change| change.op).filter(|op| *op != Op::Unknown);
+        stated.or_else(|| Op::from_letter(self.operation()?)).unwrap_or(Op::Unknown)
+    }
+
+    fn operation(&self) -> Option<&str> {
         self.metadata(&["op"], &["__op"])
     }
 

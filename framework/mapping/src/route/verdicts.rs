@@ -98,7 +98,7 @@ impl<'b> Verdicts<'b> {
             when: &mapping.section.when,
             earlier: &offer.candidates[..position],
             input: offer.input,
-            accepts_zero_times: is_met,
+            is_met,
         };
 
         let unmet_event =
@@ -111,7 +111,7 @@ impl<'b> Verdicts<'b> {
             event.op == Op::Delete && applies_unwatched_deletes(mapping) && filter.hides(&event)
         };
         let verdict = match offer.watched_change(section, mapping) {
-            Some(change) => with_option(filter.verdict(&change), mapping, is_met, offer.is_written),
+            Some(change) => verdict_of_copy(offer, mapping, &filter, &change),
             None if is_met => Verdict::Takes,
             None if unmet_event.is_some_and(is_hidden_delete) => Verdict::Misses(MissCause::HiddenDelete),
             None => Verdict::Ignores,
@@ -220,16 +220,27 @@ impl<'b> Offer<'_, 'b> {
     }
 }
 
-/// Returns what the option `moved_rows` makes of the verdict of a mapping's filter.
-fn with_option<'b>(verdict: Verdict<'b>, mapping: &Mapping, is_met: bool, is_written: bool) -> Verdict<'b> {
-    let option = mapping.section.moved_rows;
-    match verdict {
+/// Returns what a mapping that watches its filter makes of a change, given its option `moved_rows`.
+fn verdict_of_copy<'b>(
+    offer: &Offer<'_, 'b>,
+    mapping: &Mapping,
+    filter: &Filter<'_, '_, 'b>,
+    change: &Change<'b>,
+) -> Verdict<'b> {
+    let (option, is_written) = (mapping.section.moved_rows, offer.is_written);
+    match filter.verdict(change) {
         Verdict::Misses(MissCause::Placeholder) if is_written || option == Some(MovedRowsAction::Keep) => {
             if is_met {
                 Verdict::Takes
             } else {
                 Verdict::Ignores
             }
+        }
+        // A target that cannot look rows up would otherwise stop at each delete that has only its key.
+        Verdict::Misses(MissCause::Delete)
+            if option.is_none() && !mapping.can_find_rows && filter.hides(change) =>
+        {
+            Verdict::Misses(MissCause::HiddenDelete)
         }
         Verdict::Misses(MissCause::HiddenDelete) if option.is_some() => Verdict::Misses(MissCause::Delete),
         Verdict::Misses(MissCause::Row(_) | MissCause::Delete) if is_written && option.is_none() => {
