@@ -1,8 +1,8 @@
 //! Reads an event of Maxwell or Canal, which send MySQL's binary log as plain JSON.
 //!
 //! The field `data` has the row, and `old` has the former values of the columns that an update has changed. Canal
-//! sends an array in both. An application's own event with these fields is read in the same way, and only
-//! [`BinlogTool::of`] tells it apart.
+//! sends an array in both. An application's own event with these fields is read in the same way, but does not
+//! count as the change of a table.
 
 use super::{Change, Notation, OldRow, Op};
 use crate::decode::document::{Document, RowLocation};
@@ -15,9 +15,13 @@ pub(crate) const OLD_ROWS: &str = "old";
 static BINLOG: Notation = Notation {
     row_field: Some(ROWS),
     old_row_field: Some((OLD_ROWS, OldRow::Changed)),
+    has_arrays: true,
     marks_deletes: true,
     has_blank_deletes: false,
+    has_columns_in_key: false,
+    is_from_table: true,
 };
+static OWN_EVENT: Notation = Notation { is_from_table: false, ..BINLOG };
 
 /// A program that sends the binary log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,7 +59,8 @@ pub(crate) fn read<'b>(value: &Document<'b>) -> Option<Change<'b>> {
     };
 
     let row = value.field(ROWS).ok()?.filter(|rows| rows.raw != "null").map(RowLocation::Nested);
-    Some(Change { op, row, notation: &BINLOG })
+    let notation = if BinlogTool::of(value).is_some() { &BINLOG } else { &OWN_EVENT };
+    Some(Change { op, row, notation })
 }
 
 /// Returns whether a top-level field names the source table.

@@ -14,8 +14,15 @@ use crate::decode::key::RecordKey;
 use crate::decode::object::Object;
 
 /// The events of a source that sets `__deleted`.
-static MARKED: Notation =
-    Notation { row_field: None, old_row_field: None, marks_deletes: true, has_blank_deletes: true };
+static MARKED: Notation = Notation {
+    row_field: None,
+    old_row_field: None,
+    has_arrays: false,
+    marks_deletes: true,
+    has_blank_deletes: true,
+    has_columns_in_key: true,
+    is_from_table: true,
+};
 static UNMARKED: Notation = Notation { marks_deletes: false, ..MARKED };
 
 /// Returns whether a top-level field belongs to the row, and does not describe the event.

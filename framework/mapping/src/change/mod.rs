@@ -69,11 +69,17 @@ pub(crate) struct Notation {
     row_field: Option<&'static str>,
     /// The top-level field with the old row of an update, and what that contains.
     old_row_field: Option<(&'static str, OldRow)>,
+    /// Whether these fields can have an array of rows.
+    has_arrays: bool,
     /// Whether a deleted row has an event. Otherwise it has only a tombstone, if anything.
     pub(crate) marks_deletes: bool,
     /// Whether the row of a delete has nulls or defaults where other events have their values, if the source has
     /// not logged the old ones.
     pub(crate) has_blank_deletes: bool,
+    /// Whether the fields of the record key are columns of the row, which no update changes.
+    pub(crate) has_columns_in_key: bool,
+    /// Whether the row is certainly that of a table. An application's own event may only look like a change.
+    pub(crate) is_from_table: bool,
 }
 
 /// What a value says about its source table.
@@ -87,9 +93,9 @@ pub(crate) struct Change<'b> {
 }
 
 impl<'b> Change<'b> {
-    /// Returns whether the event has the current state of a row.
-    pub(crate) fn writes_row(&self) -> bool {
-        matches!(self.op, Op::Create | Op::Read | Op::Update | Op::Unknown)
+    /// Returns whether this is a delete whose row has only what the source has logged, which may be its key.
+    pub(crate) fn is_incomplete_delete(&self) -> bool {
+        self.op == Op::Delete && !matches!(self.notation.old_row_field, Some((_, OldRow::Changed)))
     }
 
     /// Returns whether the row is the value itself.
@@ -113,6 +119,23 @@ impl<'b> Change<'b> {
         // The old row of an update says which change it is, and not which row it concerns.
         let is_deleted_row =
             self.op == Op::Delete && self.notation.old_row_field == Some((first.as_str(), OldRow::Logged));
-        ((first == row_field || is_deleted_row) && !rest.is_empty()).then_some(1)
+        if first != row_field && !is_deleted_row {
+            return None;
+        }
+
+        // A path can name only one of several rows, so the first one stands for each of them.
+        let depth = match self.array_of_rows() {
+            Some(_) => rest.first().filter(|position| *position == "0").map(|_| 2)?,
+            None => 1,
+        };
+        (path.len() > depth).then_some(depth)
+    }
+
+    /// Returns the rows if they are an array.
+    pub(crate) fn array_of_rows(&self) -> Option<JsonNode<'b>> {
+        match self.row? {
+            RowLocation::Nested(rows) if self.notation.has_arrays && rows.raw.starts_with('[') => Some(rows),
+            _ => None,
+        }
     }
 }

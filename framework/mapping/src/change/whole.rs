@@ -11,8 +11,11 @@ use crate::decode::object::Object;
 static WHOLE: Notation = Notation {
     row_field: Some("after"),
     old_row_field: Some(("before", OldRow::Logged)),
+    has_arrays: false,
     marks_deletes: true,
     has_blank_deletes: false,
+    has_columns_in_key: true,
+    is_from_table: true,
 };
 
 /// The fields that describe the change, and not the row.

@@ -278,7 +278,7 @@ impl TopicRoutes {
             };
             return Some(RequiredTableLayout { mapping, layout, warning: None });
         }
-        if step.element > Some(0) || (!mapping.is_open() && !mapping.is_to_be_created()) {
+        if !step.is_first_row() || (!mapping.is_open() && !mapping.is_to_be_created()) {
             return None;
         }
 

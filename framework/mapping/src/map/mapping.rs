@@ -216,9 +216,9 @@ impl Mapping {
                 .iter()
                 .flat_map(|key| &mapping.sources[*key])
                 .any(|source| mapping.is_in_before(source));
-        mapping.check_moved_rows()?;
         mapping.flatten = RowFlattener::new(&mapping);
         mapping.merge = MergeRules::from_mapping(&mapping)?;
+        mapping.check_moved_rows()?;
         // An explicit `unknown_fields` still applies to the old values, of which only the keys are read.
         if mapping.follows_changed_keys() && !mapping.checks_nested_fields {
             mapping.outer_projection.add(&[binlog::OLD_ROWS.to_owned()]);

@@ -3,6 +3,7 @@
 //! A [`mapping::Mapping`] is compiled once from the configuration and the table. For each record,
 //! [`crate::row::RowBuilder`] follows it, and [`crate::convert::ColumnConverter`] converts each value.
 
+mod binlog_keys;
 pub(crate) mod cascades;
 mod checked_columns;
 pub(crate) mod collected;

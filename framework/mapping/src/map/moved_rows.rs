@@ -30,7 +30,7 @@ impl Mapping {
 
     /// Returns whether `moved_rows` applies to the events that are outside the mapping's filter.
     pub(crate) fn watches_filter(&self) -> bool {
-        self.mode == Mode::Upsert && self.mirrors_source()
+        self.mode == Mode::Upsert && (self.mirrors_source() || self.follows_changed_keys())
     }
 
     /// Returns whether `moved_rows = "remove"` is set.
@@ -45,6 +45,13 @@ impl Mapping {
             return Err(
                 "this connector does not support moved_rows = \"remove\" if a key column comes from the \
                         row; take the key from the record key, or set moved_rows = \"keep\""
+                    .to_owned(),
+            );
+        }
+        if self.section.moved_rows.is_some() && !self.section.is_debezium && !self.watches_filter() {
+            return Err(
+                "moved_rows applies only to a copy, which has mode = \"upsert\" and adds to no column; \
+                        remove it"
                     .to_owned(),
             );
         }

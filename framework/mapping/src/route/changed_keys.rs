@@ -12,7 +12,6 @@ use crate::change::{OldRow, binlog};
 use crate::decode::document::{JsonNode, RowLocation};
 use crate::decode::json::{self, Members};
 use crate::map::mapping::Mapping;
-use crate::map::source::ColumnSource;
 
 /// What an event says about the former keys of its rows.
 pub(super) enum OldRows<'b> {
@@ -21,43 +20,6 @@ pub(super) enum OldRows<'b> {
     Logged(JsonNode<'b>),
     /// The changed columns of each row.
     Changed(Vec<Members<'b>>),
-}
-
-impl Mapping {
-    /// Returns whether the mapping deletes the old row of a changed key. A history has no `delete_when`, and
-    /// the key of a total is not that of a source row.
-    #[inline]
-    pub(crate) fn follows_changed_keys(&self) -> bool {
-        self.deletes_rows_at(binlog::ROWS)
-            && self.mode.folds()
-            && self.merge.sums.is_empty()
-            && !self.is_selection()
-    }
-
-    /// Returns whether the mapping has `delete_when`, and has its rows in this top-level field.
-    #[inline]
-    fn deletes_rows_at(&self, field: &str) -> bool {
-        self.section.delete_when.is_some() && self.section.rows.as_deref().is_some_and(|path| path == [field])
-    }
-
-    /// Returns whether a column comes from the record key, and has the name of this field of the row.
-    pub(crate) fn is_copied_to_record_key(&self, field: &str, column: usize) -> bool {
-        matches!(self.sources[column], Some(ColumnSource::KeyColumn { .. } | ColumnSource::Key(_)))
-            && self.section.naming.matches(field, &self.table.columns()[column].name)
-    }
-
-    /// Returns whether a field of the row can affect its key.
-    fn is_key_field(&self, field: &str) -> bool {
-        let slot = self.slot_for(field);
-        self.key.iter().any(|column| {
-            let mut sources = self.sources[*column].iter().flat_map(ColumnSource::each);
-            self.is_copied_to_record_key(field, *column)
-                || sources.any(|source| match source {
-                    ColumnSource::Field(own) | ColumnSource::Below(own, _) => slot == Some(*own),
-                    _ => false,
-                })
-        })
-    }
 }
 
 impl TopicRoutes {
@@ -96,7 +58,7 @@ impl<'b> RoutedValue<'_, 'b> {
         let lacks_key = |row: &&str| {
             !row.starts_with('{') || json::all_fields(row, |name, _| !mapping.is_key_field(name))
         };
-        if rows.iter().all(lacks_key) || self.lacks_source_key(mapping) {
+        if rows.iter().all(lacks_key) || mapping.lacks_source_key(self.tested) {
             return None;
         }
 
@@ -111,22 +73,6 @@ impl<'b> RoutedValue<'_, 'b> {
             return None;
         }
         Some(rows.into_iter().map(|row| json::fields(row).unwrap_or_default()).collect())
-    }
-
-    /// Returns whether the event names a column of the source's key that is not in the mapping's key. Several
-    /// source rows can then share a row, which stays when one of them moves to another.
-    #[cold]
-    fn lacks_source_key(&self, mapping: &Mapping) -> bool {
-        let (Some(event), Some(data)) = (self.value, self.rows_of(mapping)) else { return false };
-        let row = json::elements(data).ok().and_then(|rows| rows.first().copied()).unwrap_or(data);
-        let fields = json::fields(row).unwrap_or_default();
-
-        // Maxwell's record key has the names in lower case.
-        let lacks = |column: &String| {
-            let field = fields.iter().find(|(name, _)| name.eq_ignore_ascii_case(column));
-            field.is_some_and(|(name, _)| !mapping.is_key_field(name))
-        };
-        binlog::source_key(event, self.record.key()).iter().any(lacks)
     }
 }
 
@@ -155,7 +101,7 @@ impl<'b> RowStep<'_, 'b> {
 
     /// Returns the delete of the old row, if that has another key than the row of this step.
     #[inline]
-    fn delete_of_old_key(&self, old_rows: &OldRows<'b>) -> Option<Self> {
+    pub(super) fn delete_of_old_key(&self, old_rows: &OldRows<'b>) -> Option<Self> {
         match old_rows {
             OldRows::None => None,
             OldRows::Logged(old) => self.delete_of_logged_row(*old),
@@ -208,7 +154,7 @@ impl<'b> RowStep<'_, 'b> {
 
     /// Notes a doubt if deleting the old row can remove other rows, or can be undone by an earlier event.
     #[cold]
-    fn note_obstacles(&self) {
+    pub(super) fn note_obstacles(&self) {
         let (mapping, input) = (self.mapping, self.input);
 
         if let Some(foreign_key) = mapping.surroundings.delete_action.get() {

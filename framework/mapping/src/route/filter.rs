@@ -17,7 +17,7 @@ use crate::change::debezium::OPERATION_FIELDS;
 use crate::change::{Change, Op};
 use crate::config::{FieldPath, FieldTest, FilterInput, RecordFilter};
 use crate::decode::debezium::is_unavailable;
-use crate::decode::document::RowLocation;
+use crate::decode::document::{JsonNode, RowLocation};
 use crate::map::unkeyed::PLACEHOLDERS;
 
 /// What a mapping makes of a value.
@@ -33,7 +33,7 @@ pub(super) enum Verdict<'b> {
 pub(super) enum MissCause<'b> {
     /// This row fails a condition.
     Row(RowLocation<'b>),
-    /// A delete fails a condition on the row.
+    /// A delete that may lack the values of its row fails a condition on them.
     Delete,
     /// A delete fails only conditions on blank fields.
     HiddenDelete,
@@ -83,13 +83,14 @@ pub(super) struct Filter<'f, 'i, 'b> {
 }
 
 impl<'b> Filter<'_, '_, 'b> {
-    /// Returns the verdict on an event that is about one row.
-    pub(super) fn verdict(&self, change: &Change<'b>) -> Verdict<'b> {
-        let Some(outcome) = self.apply(&|test, is_in_skip| self.result(change, test, is_in_skip)) else {
+    /// Returns the verdict on the row of an event. If the event has an array of rows, `element` is one of them.
+    pub(super) fn verdict(&self, change: &Change<'b>, element: Option<JsonNode<'b>>) -> Verdict<'b> {
+        let Some(outcome) = self.apply(&|test, is_in_skip| self.result(change, element, test, is_in_skip))
+        else {
             return Verdict::Ignores;
         };
 
-        match change.row.filter(|_| change.op != Op::Delete) {
+        match element.map(RowLocation::Nested).or(change.row).filter(|_| !change.is_incomplete_delete()) {
             _ if !outcome.is_outside && outcome.is_unknown => Verdict::Misses(MissCause::Placeholder),
             _ if !outcome.is_outside => Verdict::Takes,
             // The event may come from another table, or have only the columns that have changed.
@@ -157,12 +158,19 @@ impl<'b> Filter<'_, '_, 'b> {
         Some(outcome)
     }
 
-    fn result(&self, change: &Change<'b>, test: FieldTest<'_>, is_in_skip: bool) -> TestResult {
+    fn result(
+        &self,
+        change: &Change<'b>,
+        element: Option<JsonNode<'b>>,
+        test: FieldTest<'_>,
+        is_in_skip: bool,
+    ) -> TestResult {
         let input = self.input;
         let selects = |is_met| TestResult { is_met: Some(is_met), field: None };
         let Some((path, depth)) = path_in_row(change, test.path) else { return selects(test.is_met(input)) };
 
-        if let Some(key) = input.key.as_ref().ok().filter(|key| key.has_field(&path[depth])) {
+        let key = input.key.as_ref().ok().filter(|_| change.notation.has_columns_in_key);
+        if let Some(key) = key.filter(|key| key.has_field(&path[depth])) {
             // Every row has its key, so a skip that asks for it in `after` or `before` means the operation.
             let means_operation = is_in_skip && depth > 0 && test.is_about_existence();
             return selects(match means_operation {
@@ -171,8 +179,12 @@ impl<'b> Filter<'_, '_, 'b> {
             });
         }
 
-        let is_delete = change.op == Op::Delete;
-        let field = match input.value.and_then(|value| value.json_at(&path[..=depth]).ok()?) {
+        let is_delete = change.is_incomplete_delete();
+        let found = match element {
+            Some(row) => row.below(&path[depth..=depth]),
+            None => input.value.and_then(|value| value.json_at(&path[..=depth]).ok()?),
+        };
+        let field = match found {
             None => RowField::Absent,
             Some(found) if !is_delete && is_unavailable(found.raw) => RowField::Placeholder,
             Some(_) if is_delete && change.notation.has_blank_deletes && self.is_blank(test.path) => {
@@ -184,7 +196,11 @@ impl<'b> Filter<'_, '_, 'b> {
         // The placeholder shows that its field exists, but not what that contains.
         let is_known =
             field != RowField::Placeholder || (test.is_about_existence() && path.len() == depth + 1);
-        TestResult { is_met: is_known.then(|| test.is_met(input)), field: Some(field) }
+        let is_met = || match element {
+            Some(row) => test.is_met_by(row.below(&path[depth..]), input),
+            None => test.is_met(input),
+        };
+        TestResult { is_met: is_known.then(is_met), field: Some(field) }
     }
 
     fn is_in_key(&self, field: &str) -> bool {

@@ -6,8 +6,9 @@
 use oncesink_engine::Reason;
 use oncesink_engine::internal::Decision;
 
+use super::changed_keys::OldRows;
 use super::filter::MissCause;
-use super::step::{RoutedValue, RowAction, RowStep, StepKind};
+use super::step::{RecordResult, RoutedValue, RowAction, RowStep, StepKind};
 use super::verdicts::Miss;
 use crate::change::Op;
 use crate::config::MovedRowsAction;
@@ -15,8 +16,9 @@ use crate::decode::debezium::FULL_IDENTITY;
 use crate::decode::error::RecordError;
 use crate::map::mapping::Mapping;
 
-pub(super) const ANSWERS: &str = "To delete such rows, set moved_rows = \"remove\", which needs one source row \
-    for each record key, and REPLICA IDENTITY FULL to test large values. To leave them, set moved_rows = \"keep\"";
+pub(super) const ANSWERS: &str = "To delete such rows, set moved_rows = \"remove\". With Debezium, that needs one \
+    source row for each record key, and REPLICA IDENTITY FULL to test large values. To leave them, set moved_rows \
+    = \"keep\"";
 
 const CANNOT_LOOK_UP: &str = "this connector cannot look its row up";
 
@@ -33,14 +35,38 @@ impl<'b> RoutedValue<'_, 'b> {
             || mapping.is_some_and(|mapping| mapping.section.moved_rows.is_some())
     }
 
+    /// Takes the steps for the misses of a mapping that takes nothing from the event.
+    pub(super) fn for_each_step_of_misses(
+        &self,
+        misses: &[Miss<'b>],
+        on_step: &mut dyn FnMut(&RowStep<'_, 'b>) -> RecordResult,
+    ) -> RecordResult {
+        let mapping = misses.first().and_then(|miss| self.topic.sections[miss.section].mapping());
+        let Some(mapping) = mapping.filter(|mapping| !keeps_rows(mapping)) else { return Ok(()) };
+
+        let old_rows = self.old_rows(mapping);
+        misses.iter().try_for_each(|miss| self.take_step_of_miss(miss, mapping, &old_rows, on_step))
+    }
+
+    pub(super) fn take_step_of_miss(
+        &self,
+        miss: &Miss<'b>,
+        mapping: &Mapping,
+        old_rows: &OldRows<'b>,
+        on_step: &mut dyn FnMut(&RowStep<'_, 'b>) -> RecordResult,
+    ) -> RecordResult {
+        let step = self.step_of_miss(miss, mapping, old_rows);
+        step.map_err(|error| mapping.reject(self.record, error, None))?.map_or(Ok(()), |step| on_step(&step))
+    }
+
     /// Returns the step that removes the row of a miss, or that makes sure that there is none.
-    pub(super) fn step_of_miss<'s>(
+    fn step_of_miss<'s>(
         &'s self,
         miss: &Miss<'b>,
         mapping: &'s Mapping,
+        old_rows: &OldRows<'b>,
     ) -> Result<Option<RowStep<'s, 'b>>, RecordError> {
-        let option = mapping.section.moved_rows;
-        if option == Some(MovedRowsAction::Keep) {
+        if keeps_rows(mapping) {
             return Ok(None);
         }
 
@@ -50,7 +76,17 @@ impl<'b> RoutedValue<'_, 'b> {
             MissCause::Placeholder => Some((RowAction::Nothing, None)),
         };
         let Some(action) = action else { return Ok(None) };
-        let step = self.step(miss.section, mapping, action, None);
+        let mut step = self.step(miss.section, mapping, action, miss.element);
+
+        // If an update from Maxwell or Canal also changes the key, the table has the row under the old one.
+        if let OldRows::Changed(_) = old_rows
+            && let Some(delete) = step.delete_of_old_key(old_rows)
+        {
+            if mapping.removes_moved_rows() {
+                delete.note_obstacles();
+            }
+            step = delete;
+        }
 
         Ok(match miss.cause {
             MissCause::HiddenDelete => step.into_hidden_delete(),
@@ -65,10 +101,16 @@ impl<'b> RoutedValue<'_, 'b> {
                 );
                 None
             }
-            _ if option.is_none() => RowStep { action: RowAction::ExpectNoRow, ..step }.into_removal(),
+            _ if mapping.section.moved_rows.is_none() => {
+                RowStep { action: RowAction::ExpectNoRow, ..step }.into_removal()
+            }
             _ => step.into_removal(),
         })
     }
+}
+
+fn keeps_rows(mapping: &Mapping) -> bool {
+    mapping.section.moved_rows == Some(MovedRowsAction::Keep)
 }
 
 impl RowStep<'_, '_> {

@@ -216,6 +216,7 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
             candidates: &[],
             matched: &[],
             misses: &[],
+            left_rows: &[],
             delete_count: 0,
             record,
             value: None,
@@ -378,12 +379,13 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
             delete_count = self.verdicts.put_deletes_first(&offer).map_err(reject)?;
         }
 
-        let Verdicts { takers, misses, missed_by_truncate } = &self.verdicts;
+        let Verdicts { takers, misses, left_rows, missed_by_truncate } = &self.verdicts;
         let routed = RoutedValue {
             topic,
             candidates: &self.candidates,
             matched: takers,
             misses,
+            left_rows,
             delete_count,
             record,
             value,

@@ -4,6 +4,7 @@ use oncesink_engine::internal::names;
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Reason};
 
+use super::changed_keys::OldRows;
 use super::doubt::Doubt;
 use super::step::{ActionWithRow, Inference, RecordResult, RoutedValue, RowAction, RowStep};
 use super::tombstones::deletes_by_tombstone;
@@ -47,27 +48,60 @@ impl<'b> RoutedValue<'_, 'b> {
                     let step = self.step(section, mapping, action, None).unless_key_is_missing();
                     step.take_after_old_key(&self.old_rows(mapping), on_step)?
                 }
-                (Some(value), _) if position < self.delete_count => {
-                    self.for_each_delete(mapping, value, &mut step)?
+                (Some(_), None) => {
+                    let action =
+                        if position < self.delete_count { RowAction::Delete } else { RowAction::Write };
+                    step((action, Some(RowLocation::TopLevel)), None)?
                 }
-                (Some(_), None) => step((RowAction::Write, Some(RowLocation::TopLevel)), None)?,
-                (Some(value), Some(path)) => {
-                    let old_rows = self.old_rows(mapping);
-                    self.for_each_nested_row(mapping, value, path, &mut |action, element| {
-                        self.step(section, mapping, action, element).take_after_old_key(&old_rows, on_step)
-                    })?
-                }
+                (Some(value), Some(path)) => self.for_each_step_of_rows(
+                    section,
+                    mapping,
+                    value,
+                    path,
+                    position < self.delete_count,
+                    on_step,
+                )?,
             }
         }
 
         // Child rows must be deleted before their parents.
-        for miss in self.misses.iter().rev() {
-            let Some(mapping) = self.topic.sections[miss.section].mapping() else { continue };
-            let step =
-                self.step_of_miss(miss, mapping).map_err(|error| mapping.reject(self.record, error, None))?;
-            step.map_or(Ok(()), |step| on_step(&step))?;
+        for misses in self.misses.chunk_by(|one, other| one.section == other.section).rev() {
+            if misses[0].element.is_none() || !self.matched.contains(&misses[0].section) {
+                self.for_each_step_of_misses(misses, on_step)?;
+            }
         }
         Ok(())
+    }
+
+    /// Takes the steps of a mapping that has the option `rows`. Those for the rows outside its filter keep their
+    /// places, because a later row can take over the key of an earlier one.
+    fn for_each_step_of_rows(
+        &self,
+        section: usize,
+        mapping: &Mapping,
+        value: &Document<'b>,
+        path: &[String],
+        deletes: bool,
+        on_step: &mut dyn FnMut(&RowStep<'_, 'b>) -> RecordResult,
+    ) -> RecordResult {
+        let old_rows = if deletes { OldRows::None } else { self.old_rows(mapping) };
+        let mut misses = self.misses.iter().filter(|miss| miss.section == section).peekable();
+        let mut first_taken = None;
+
+        let mut on_row = |action, element: Option<usize>| {
+            if element.is_some_and(|nth| self.left_rows.binary_search(&(section, nth)).is_ok()) {
+                let miss = misses.next_if(|miss| miss.element == element);
+                return miss.map_or(Ok(()), |miss| self.take_step_of_miss(miss, mapping, &old_rows, on_step));
+            }
+
+            let is_first_row = element.is_none_or(|nth| *first_taken.get_or_insert(nth) == nth);
+            RowStep { is_first_row, ..self.step(section, mapping, action, element) }
+                .take_after_old_key(&old_rows, on_step)
+        };
+        match deletes {
+            true => self.for_each_delete(mapping, value, path, &mut on_row),
+            false => self.for_each_nested_row(mapping, value, path, &mut on_row),
+        }
     }
 
     /// Returns the decision that each mapping needs before it can take a step, as for a tombstone. Routing
@@ -124,13 +158,11 @@ impl<'b> RoutedValue<'_, 'b> {
         &self,
         mapping: &Mapping,
         value: &Document<'b>,
+        path: &[String],
         step: &mut dyn FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
     ) -> RecordResult {
         let reject = |error| Box::new(mapping.reject(self.record, error, None));
         let delete = |row| (RowAction::Delete, row);
-        let Some(path) = &mapping.section.rows else {
-            return step(delete(Some(RowLocation::TopLevel)), None);
-        };
 
         // A value without rows still deletes by a key from elsewhere. If it has none, it is a bad record.
         let rows = value.json_at(path).map_err(reject)?;

@@ -76,6 +76,8 @@ pub(crate) struct RoutedValue<'i, 'b> {
     pub(super) matched: &'i [usize],
     /// The mappings that do not take the value, although they may have its row.
     pub(super) misses: &'i [Miss<'b>],
+    /// The rows of an array that a mapping does not take. See [`Verdicts`](super::verdicts::Verdicts).
+    pub(super) left_rows: &'i [(usize, usize)],
     /// The number of mappings at the front of `matched` whose rows the value deletes.
     pub(super) delete_count: usize,
     pub(crate) record: &'i Record<'b>,
@@ -104,6 +106,8 @@ pub(crate) struct RowStep<'s, 'b> {
     pub(crate) location: Option<RowLocation<'b>>,
     /// The position of the row in the array that `rows` names.
     pub(crate) element: Option<usize>,
+    /// This is false for the later rows of that array, which can reuse what the first one has read around them.
+    pub(super) is_first_row: bool,
     pub(crate) kind: StepKind,
     /// Whether the row is the state before an update, which was rebuilt from the new row and the changed columns.
     /// The record key then belongs to the new row.
@@ -138,8 +142,17 @@ impl<'i, 'b> RoutedValue<'i, 'b> {
         (action, location): ActionWithRow<'b>,
         element: Option<usize>,
     ) -> RowStep<'s, 'b> {
-        let (kind, has_rebuilt_row) = (StepKind::Plain, false);
-        RowStep { input: self, section, mapping, action, location, element, kind, has_rebuilt_row }
+        RowStep {
+            input: self,
+            section,
+            mapping,
+            action,
+            location,
+            element,
+            is_first_row: true,
+            kind: StepKind::Plain,
+            has_rebuilt_row: false,
+        }
     }
 
     /// Returns whether a miss can change a row.
@@ -286,10 +299,10 @@ impl<'b> RowStep<'_, 'b> {
         }
     }
 
-    /// Returns false only for the second and later rows of the array that `rows` names.
+    /// Returns false only for the second and later rows that the mapping takes from the array that `rows` names.
     #[inline]
     pub(crate) fn is_first_row(&self) -> bool {
-        self.element.is_none_or(|index| index == 0)
+        self.is_first_row
     }
 
     /// Returns whether the row is the value itself.

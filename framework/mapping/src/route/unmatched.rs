@@ -69,13 +69,13 @@ impl RoutedValue<'_, '_> {
         let field_paths = topic.among(&topic.configured).flat_map(|(_, route)| route.when().field_paths());
         let field_paths: BTreeSet<String> = field_paths.map(ToString::to_string).collect();
         let advice: &str = match value.and_then(|value| change_tool(value.node().raw)) {
+            _ if !self.misses.is_empty() => {
+                &format!("It is outside the filter of a copy, whose table may have its row. {ANSWERS}")
+            }
             Some(tool) => &format!(
                 "Correct the condition, or add a mapping. Skipping an event of {tool} can hide a change, so see \
                  {CHANGES_THAT_A_COPY_MISSES}"
             ),
-            _ if !self.misses.is_empty() => {
-                &format!("It is outside the filter of a copy, whose table may have its row. {ANSWERS}")
-            }
             _ if is_delete => &format!(
                 "It is a delete, which can lack the old values of its row. See {FILTERING_CHANGE_EVENTS}"
             ),

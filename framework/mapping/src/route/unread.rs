@@ -23,7 +23,7 @@ use oncesink_engine::internal::path::{Path, element_index};
 
 use self::report::UnreadFields;
 use self::treatment::ValueFacts;
-use super::step::{RecordResult, RowAction, RowStep};
+use super::step::{RecordResult, RowAction, RowStep, StepKind};
 use crate::config::FieldPath;
 use crate::config::exclusions::Exclusion;
 use crate::decode::document::{Document, JsonNode};
@@ -59,7 +59,9 @@ impl<'b> RowStep<'_, 'b> {
         }
 
         // A delete needs only its key.
-        let is_first_step = self.is_first_row() && input.mappings().next().is_some_and(is_this_mapping);
+        let is_first_step = self.is_first_row()
+            && self.kind != StepKind::Removal
+            && input.mappings().next().is_some_and(is_this_mapping);
         if is_first_step && self.action != RowAction::Clear && input.delete_count == 0 && !input.has_parent()
         {
             let search = around_rows.insert(Search::new(self, value, false));

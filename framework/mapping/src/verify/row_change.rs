@@ -224,7 +224,7 @@ impl SinkMappings {
 
                 let row = builders[step.section].get_or_insert_with(|| RowBuilder::new(step.mapping, &arena));
                 row.is_for_written_records = true;
-                let is_first = step.element.is_none_or(|nth| nth == 0);
+                let is_first = step.is_first_row();
                 if is_first {
                     row.cells.fill(None);
                 }

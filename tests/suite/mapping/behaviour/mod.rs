@@ -56,6 +56,7 @@ macro_rules! cases {
 
 mod absent;
 mod binary;
+mod binlog_filters;
 mod binlog_keys;
 mod changed_keys;
 mod collected;

@@ -1,6 +1,7 @@
 //! The combinations of options that one table mapping must not have.
 
 use super::{DeleteOption, RawSection, UnknownFieldsOption};
+use crate::change::binlog;
 use crate::config::FieldPath;
 use crate::config::format::ValueFormat;
 use crate::config::quoting::toml_key;
@@ -128,6 +129,9 @@ impl RawSection {
         let sql = self.sql.is_some();
         let by_key = is_by_key(write_mode);
         let copies_deletes = debezium && by_key && (self.deletes() || self.delete.is_none());
+        let has_rows_in_data =
+            self.rows == Some(FieldPath::Record(Path::Value(vec![binlog::ROWS.to_owned()])));
+        let copies_binlog = !debezium && by_key && has_rows_in_data && self.delete_when.is_some();
         let tests = |part: &str| self.when.field_paths().any(|path| begins_with(path, &[part]));
         let is_upsert = write_mode == WriteMode::Upsert;
         let mut paths =
@@ -136,9 +140,9 @@ impl RawSection {
 
         first_conflict([
             (
-                self.moved_rows.is_some() && !copies_deletes,
-                "moved_rows applies only to a copy that has format = \"debezium\", updates its rows and applies \
-                 deletes; remove it",
+                self.moved_rows.is_some() && !copies_deletes && !copies_binlog,
+                "moved_rows applies only to a copy that updates its rows and applies deletes, either with format = \
+                 \"debezium\" or with rows = \"value.data\" and delete_when; remove it",
             ),
             (
                 copies_deletes && (tests("before") || (tests("after") && !is_upsert)),

@@ -1,7 +1,9 @@
 //! Finds the mappings that a record can concern although it does not meet their conditions.
 
+use oncesink_engine::internal::path::Path;
+
 use super::TableRoute;
-use crate::change::debezium;
+use crate::change::{binlog, debezium};
 use crate::config::{FieldPath, RecordFilter};
 use crate::map::mapping::Mapping;
 
@@ -19,7 +21,7 @@ pub(super) fn filtered_copies(sections: &[TableRoute]) -> Vec<usize> {
             continue;
         };
 
-        let tests_row = |when: &RecordFilter| when.field_paths().any(may_be_in_row);
+        let tests_row = |when: &RecordFilter| when.field_paths().any(|path| may_be_in_row(mapping, path));
         if mapping.watches_filter() && skips.iter().copied().chain([section.when()]).any(tests_row) {
             copies.push(index);
         }
@@ -27,8 +29,12 @@ pub(super) fn filtered_copies(sections: &[TableRoute]) -> Vec<usize> {
     copies
 }
 
-fn may_be_in_row(path: &FieldPath) -> bool {
-    path.top_level_field().is_some_and(debezium::may_be_column)
+fn may_be_in_row(mapping: &Mapping, path: &FieldPath) -> bool {
+    match path {
+        _ if mapping.section.is_debezium => path.top_level_field().is_some_and(debezium::may_be_column),
+        FieldPath::Record(Path::Value(names)) => names.len() > 1 && names[0] == binlog::ROWS,
+        _ => false,
+    }
 }
 
 /// Returns the indices of the mappings that need [lone tombstones](crate::route::tombstones). Each comes with
