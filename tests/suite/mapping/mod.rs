@@ -29,6 +29,7 @@ mod printed_types;
 mod producer_changes;
 mod purged_tombstones;
 pub(crate) mod random;
+mod record_key_index;
 mod registry;
 mod replica;
 mod round_trips;

@@ -33,6 +33,7 @@ pub(super) fn of(table: &Table, mut rules: NewRowRules, tx: &Tx) -> TableBehavio
         if words.iter().any(|word| ["AUTO_INCREMENT", "nextval"].contains(word)) {
             behaviour.sequence_columns.extend(MYSQL.columns_named_in(words[0], &table.columns));
         }
+        behaviour.other_indexes.extend(ordinary_index(table, &words));
         // MariaDB marks a JSON column with a check, which its default always passes.
         let expressions = MYSQL.row_expressions(&text).concat();
         if words.first().is_some_and(|name| expressions != format!("json_valid {name} ")) {
@@ -45,6 +46,23 @@ pub(super) fn of(table: &Table, mut rules: NewRowRules, tx: &Tx) -> TableBehavio
     behaviour.not_null_columns.clone_from(&rules.not_null);
     behaviour.insert_triggers = rules.insert_triggers(&MYSQL, &table.columns, &behaviour);
     behaviour
+}
+
+/// Returns the columns of an item such as ``KEY `by_day` (`day`,`note`(10))``, unless the server ignores that index.
+fn ordinary_index(table: &Table, words: &[&str]) -> Option<Vec<String>> {
+    let ["KEY", _name, columns, options @ ..] = words else { return None };
+    if options.iter().any(|option| *option == "IGNORED" || option.ends_with(" INVISIBLE */")) {
+        return None;
+    }
+
+    let name_of = |part: &Vec<&str>| {
+        let column = part
+            .first()
+            .filter(|word| word.starts_with('`'))
+            .and_then(|word| MYSQL.columns_named_in(word, &table.columns).pop());
+        column.map(|column| table.columns[column].name.clone()).unwrap_or_default()
+    };
+    Some(definition::items(columns, &MYSQL).iter().map(name_of).collect())
 }
 
 /// Returns the name of the table that the definition of a foreign key refers to, without its database.

@@ -49,6 +49,13 @@ const BEHAVIOUR: &str = r#"
                          SELECT atttypid
                          UNION SELECT (SELECT b.typbasetype FROM pg_catalog.pg_type b WHERE b.oid = domains.oid) FROM domains)
                      SELECT FROM pg_catalog.pg_type t WHERE t.oid = ANY (ARRAY(SELECT oid FROM domains)) AND t.typnotnull)) AS not_null,
+           to_json(ARRAY(SELECT to_json(ARRAY(SELECT COALESCE((SELECT d.attname::text FROM defaults d WHERE d.attnum = k.number), '')
+                                                FROM UNNEST(i.indkey::int2[]) WITH ORDINALITY AS k (number, place)
+                                               WHERE k.place <= i.indnkeyatts ORDER BY k.place))
+                           FROM pg_catalog.pg_index i
+                          WHERE i.indrelid = $1 AND NOT i.indisunique AND i.indisvalid AND i.indpred IS NULL
+                            AND (SELECT (SELECT m.amname FROM pg_catalog.pg_am m WHERE m.oid = x.relam)
+                                   FROM pg_catalog.pg_class x WHERE x.oid = i.indexrelid) IN ('btree', 'hash')))::text AS other_indexes,
            EXISTS (SELECT FROM defaults WHERE attidentity <> '' OR sql LIKE '%nextval(%') AS has_sequences,
            ARRAY(SELECT c.relname::text FROM pg_catalog.pg_class c
                   WHERE c.oid = ANY (ARRAY(SELECT confrelid FROM constraints WHERE contype = 'f' AND NOT $2))) AS parents"#;
@@ -68,6 +75,8 @@ pub(super) async fn read(tx: &mut Tx, table: &mut Table, mut rules: NewRowRules)
 
     let behaviour = &mut table.behaviour;
     behaviour.parents = row.try_get("parents")?;
+    behaviour.other_indexes = serde_json::from_str(row.try_get("other_indexes")?)
+        .map_err(|error| sqlx::Error::Decode(error.into()))?;
     behaviour.checked_columns = POSTGRES.columns_named_in(row.try_get("checked")?, &table.columns);
     behaviour.related_columns = POSTGRES.columns_named_in(row.try_get("related")?, &table.columns);
 

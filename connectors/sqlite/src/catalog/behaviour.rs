@@ -15,6 +15,11 @@ const OBJECTS: &str = "
 
 const PARENTS: &str = "SELECT DISTINCT \"table\" FROM pragma_foreign_key_list(?1, 'main')";
 
+/// Lists the columns of the indexes that are neither unique nor partial. The name is empty for an expression.
+const OTHER_INDEXES: &str = "
+    SELECT l.seq, COALESCE(x.name, '') FROM pragma_index_list(?1, 'main') AS l JOIN pragma_index_info(l.name, 'main') AS x
+     WHERE NOT l.\"unique\" AND NOT l.partial ORDER BY l.seq, x.seqno";
+
 /// The table must already have its columns and its unique indexes.
 pub(super) async fn read(
     tx: &mut Tx,
@@ -40,6 +45,12 @@ pub(super) async fn read(
     }
     behaviour.columns_with_default.clone_from(&rules.with_default);
     behaviour.insert_triggers = rules.insert_triggers(&SQLITE, &table.columns, &behaviour);
+
+    let parts: Vec<(i64, String)> =
+        sqlx::query_as(OTHER_INDEXES).bind(&table.name).fetch_all(tx.sql()).await?;
+    for index in parts.chunk_by(|one, other| one.0 == other.0) {
+        behaviour.other_indexes.push(index.iter().map(|(_, name)| name.clone()).collect());
+    }
 
     if !tx.is_replica() {
         behaviour.parents = sqlx::query_scalar(PARENTS).bind(&table.name).fetch_all(tx.sql()).await?;

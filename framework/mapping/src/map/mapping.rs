@@ -65,6 +65,8 @@ pub(crate) struct Mapping {
     pub(crate) delete_marker_slot: Option<usize>,
     /// Change events delete the row whose key columns are in their field `before`.
     pub(crate) takes_delete_key_from_before: bool,
+    /// The columns of each index in their order, up to its first expression. Only such a mapping has them.
+    pub(crate) indexes: Vec<Vec<usize>>,
     pub(crate) flatten: Option<RowFlattener>,
     /// The source of each column's values, or `None` if nothing fills the column.
     pub(crate) sources: Vec<Option<ColumnSource>>,
@@ -219,6 +221,7 @@ impl Mapping {
         mapping.flatten = RowFlattener::new(&mapping);
         mapping.merge = MergeRules::from_mapping(&mapping)?;
         mapping.check_moved_rows()?;
+        mapping.find_indexes();
         // An explicit `unknown_fields` still applies to the old values, of which only the keys are read.
         if mapping.follows_changed_keys() && !mapping.checks_nested_fields {
             mapping.outer_projection.add(&[binlog::OLD_ROWS.to_owned()]);
@@ -279,6 +282,7 @@ impl Mapping {
             matcher: NameMatcher::default(),
             delete_marker_slot: None,
             takes_delete_key_from_before: false,
+            indexes: Vec::new(),
             flatten: None,
             sources: vec![None; columns],
             converters: (0..columns).map(converter).collect(),

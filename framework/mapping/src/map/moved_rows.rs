@@ -117,6 +117,36 @@ impl Mapping {
         Some(())
     }
 
+    /// Sets `indexes`.
+    pub(super) fn find_indexes(&mut self) {
+        if !self.takes_delete_key_from_before {
+            return;
+        }
+
+        let position = |name: &String| self.table.columns().iter().position(|column| column.name == *name);
+        let unique = self.table.unique_indexes();
+        let all = unique.iter().chain(&self.table.behaviour().other_indexes);
+        self.indexes = all.map(|names| names.iter().map_while(position).collect()).collect();
+    }
+
+    /// Returns whether an index finds the rows of a record key. `columns` is the result of
+    /// [`find_record_key_columns`](Self::find_record_key_columns).
+    pub(crate) fn has_index_for_record_key(&self, columns: &[usize]) -> bool {
+        // The index need not have the columns that only describe the source.
+        let stores_record_key = |column: &&usize| match &self.sources[**column] {
+            Some(ColumnSource::Field(slot)) => !self.section.is_event_field(&self.slots[*slot]),
+            source => matches!(
+                source,
+                Some(ColumnSource::Key(_) | ColumnSource::KeyColumn { .. } | ColumnSource::KeyBytes)
+            ),
+        };
+
+        self.indexes.iter().any(|index| {
+            let leading = &index[..index.iter().take_while(|column| columns.contains(column)).count()];
+            columns.iter().filter(stores_record_key).all(|column| leading.contains(column))
+        })
+    }
+
     /// Returns a column that stores a field of the record key, or the whole of a key without fields.
     fn column_for_record_key(&self, field: Option<&str>) -> Option<usize> {
         let stores = |column: &usize| match (&self.sources[*column], field) {

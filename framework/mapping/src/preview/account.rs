@@ -54,8 +54,8 @@ struct TopicSample<'r> {
     is_field_used: BTreeMap<FieldKey<'r>, bool>,
     /// The unread fields of the keys, to which an explicit `unknown_fields` would apply.
     left_out: Vec<String>,
-    /// The warnings about change events without rows.
-    dropped: Vec<Diagnostic>,
+    /// The warnings that one change event proves.
+    proven: Vec<Diagnostic>,
     /// Whether the records are the change events of a tool such as Debezium.
     are_change_events: bool,
 }
@@ -117,7 +117,7 @@ impl SinkMappings {
         warnings.extend(decisions);
 
         // These need no large sample.
-        let mut proven = sample.dropped;
+        let mut proven = sample.proven;
         proven.extend(super::evident::warnings(topic, records));
         proven.extend(super::conditions::warnings(topic, records));
 
@@ -182,7 +182,7 @@ impl<'r> TopicSample<'r> {
             sections: topic.sections.iter().map(|_| MappingSample::default()).collect(),
             is_field_used: BTreeMap::new(),
             left_out: Vec::new(),
-            dropped: Vec::new(),
+            proven: Vec::new(),
             are_change_events: has_change_event(records),
         };
 
@@ -239,13 +239,15 @@ impl<'r> TopicSample<'r> {
         Ok(())
     }
 
-    /// Notes what a step drops without an error.
+    /// Notes what a step drops or doubles without an error.
     fn note_dropped_data(&mut self, step: &RowStep<'_, '_>) {
         dropped_in_key(step).iter().for_each(|path| add_name(&mut self.left_out, path));
 
-        let warning = super::dropped::warning(step);
-        let warning = warning.filter(|new| self.dropped.iter().all(|known| known.subject != new.subject));
-        self.dropped.extend(warning);
+        for warning in super::dropped::warning(step).into_iter().chain(step.missing_index_warning()) {
+            if self.proven.iter().all(|known| known.subject != warning.subject) {
+                self.proven.push(warning);
+            }
+        }
     }
 }
 

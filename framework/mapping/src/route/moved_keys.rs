@@ -1,6 +1,8 @@
 //! Finds the events that may miss their rows, because a key column comes from the row and the event lacks its old
 //! value.
 
+use oncesink_engine::Diagnostic;
+
 use super::step::{RowAction, RowStep, StepKind};
 use crate::change::Op;
 use crate::map::unkeyed::PLACEHOLDERS;
@@ -24,22 +26,61 @@ impl RowStep<'_, '_> {
         if is_missing { Self { action: RowAction::ExpectNoRow, ..self } } else { self }
     }
 
-    /// Returns whether the step is meant for an existing row, whose key may not be the one in the event.
-    pub(crate) fn may_miss_its_row(&self) -> bool {
-        match self.action {
-            RowAction::Delete => self.kind != StepKind::OldKey || self.key_may_be_placeholder(),
-            _ if self.op() == Op::Update => {
+    /// Returns whether the step may be meant for an existing row, whose key is not the one in the event. The
+    /// columns `record_key` identify its source row.
+    pub(crate) fn may_miss_its_row(&self, record_key: &[usize]) -> bool {
+        let mapping = self.mapping;
+        if self.action == RowAction::Delete {
+            return self.kind != StepKind::OldKey || self.key_may_be_placeholder();
+        }
+
+        match self.op() {
+            Op::Update => {
                 let old_row = self.change().and_then(|change| change.old_row(self.input.value?));
                 !old_row.is_some_and(|(row, _)| self.has_key_values(row.raw))
             }
+            // Every row of a load would be looked up too, which takes far too long without an index.
+            Op::Unknown if mapping.has_index_for_record_key(record_key) => true,
             // Only these mappings write the row of a delete event.
-            _ if self.mapping.section.events.writes_deletes()
-                || self.mapping.has_column_for_delete_mark() =>
-            {
-                self.is_for_delete_event()
+            _ => {
+                (mapping.section.events.writes_deletes() || mapping.has_column_for_delete_mark())
+                    && self.is_for_delete_event()
             }
-            _ => false,
         }
+    }
+
+    /// Returns a warning if the event may be an update that changes a key, and no index lets the sink find out.
+    pub(crate) fn missing_index_warning(&self) -> Option<Diagnostic> {
+        let (mapping, table) = (self.mapping, self.mapping.real_table());
+        let mut columns = Vec::new();
+        mapping.find_record_key_columns(self.input.key.as_ref().ok()?, &mut columns);
+
+        let is_undecided = mapping.is_open() && mapping.section.moved_rows.is_none() && !columns.is_empty();
+        if !is_undecided || self.op() != Op::Unknown || mapping.has_index_for_record_key(&columns) {
+            return None;
+        }
+
+        let names = Vec::from_iter(columns.iter().map(|column| &*mapping.table.columns()[*column].name));
+        let (place, list) = (
+            format!("table {}", table.display()),
+            Vec::from_iter(names.iter().map(|name| table.quoted(name))).join(", "),
+        );
+        let text = format!(
+            "{place}: the sampled events have no __op, and no index begins with the columns of their record key. An \
+             update that changes another key column therefore adds a second row"
+        );
+        let advice = format!(
+            "To stop at such an update, create this index, which can block writes while it is built, and restart the \
+             sink: CREATE INDEX {} ON {} ({list}); If the key holds versions or tenants, set moved_rows = \"keep\" \
+             instead",
+            table.quoted(&index_name(&table.display())),
+            table.sql()
+        );
+        Some(
+            Diagnostic::warning("unindexed_record_key", text)
+                .about(format!("record key of {place}"))
+                .with_advice(advice),
+        )
     }
 
     /// Returns whether a row has a value for each key column that comes from the row.
@@ -75,4 +116,11 @@ impl RowStep<'_, '_> {
         };
         self.mapping.key_values(row.raw).iter().any(is_doubtful)
     }
+}
+
+/// Returns a name for the index of a table's record key, which is short enough for every database.
+fn index_name(table: &str) -> String {
+    const SUFFIX: &str = "_record_key";
+    let name = table.rsplit('.').next().unwrap_or(table);
+    format!("{}{SUFFIX}", &name[..name.floor_char_boundary(63 - SUFFIX.len())])
 }

@@ -42,6 +42,9 @@ pub struct TableBehaviour {
     pub typed_null_defaults: Vec<usize>,
     /// The columns that must not be NULL. [`Column::not_null`] omits those that a trigger may fill.
     pub not_null_columns: Vec<usize>,
+    /// The names of the columns of each ordinary index that is not unique, in their order. An expression has an
+    /// empty name.
+    pub other_indexes: Vec<Vec<String>>,
 }
 
 pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
@@ -59,6 +62,7 @@ pub(super) static UNOBSERVED: TableBehaviour = TableBehaviour {
     columns_with_default: Vec::new(),
     typed_null_defaults: Vec::new(),
     not_null_columns: Vec::new(),
+    other_indexes: Vec::new(),
 };
 
 /// Returns whether the database numbers the rows in a column. That is a sequence, AUTO_INCREMENT, or the

@@ -4,6 +4,7 @@ use super::case::{BadAt, Case, Database, Rec, kv};
 
 cases!(
     events_without_the_old_key,
+    event_without_its_operation_is_looked_up_through_an_index,
     key_that_lacks_the_record_key,
     delete_with_a_blank_record_key_is_not_lost,
     soft_delete_before_its_row_keeps_its_version,
@@ -73,6 +74,31 @@ fn events_without_the_old_key() -> Case {
         ["undecided", "removing"].map(filler),
         "DELETE FROM undecided WHERE id > 9; DELETE FROM removing WHERE id > 9",
     )
+}
+
+/// Only the indexes of `leading_id` and `indexed` begin with `id`.
+fn event_without_its_operation_is_looked_up_through_an_index() -> Case {
+    let flattened = |id: u8, day: u8| {
+        kv(&format!(r#"{{"id":{id}}}"#), &format!(r#"{{"id":{id},"day":{day},"n":1,"__deleted":"false"}}"#))
+    };
+    let copy = format!("{{ {COPY} }}");
+    let indexes = "CREATE INDEX by_id ON indexed (id, n); CREATE INDEX by_n ON unindexed (n, id); \
+                   DROP TABLE leading_id; \
+                   CREATE TABLE leading_id (id integer, day integer, n integer, PRIMARY KEY (id, day))";
+
+    let case = Case::variants(
+        &TABLE.replace("(id, day)", "(day, id)"),
+        &[("leading_id", &copy), ("indexed", &copy), ("unindexed", &copy)],
+        &[flattened(1, 5), flattened(2, 5), flattened(2, 5), flattened(1, 6)],
+    );
+    [Database::Postgres, Database::Mysql, Database::Sqlite]
+        .into_iter()
+        .fold(case, |case, database| case.then_on(database, indexes))
+        .bad([bad_at("leading_id", 3), bad_at("indexed", 3)])
+        .advice(["decision moved_key: "])
+        .rows("SELECT id, day FROM leading_id ORDER BY id", ["1|5", "2|5"])
+        .rows("SELECT id, day FROM indexed ORDER BY id", ["1|5", "2|5"])
+        .rows("SELECT id, day FROM unindexed ORDER BY id, day", ["1|5", "1|6", "2|5"])
 }
 
 fn blank_that_its_key_column_rejects() -> Case {

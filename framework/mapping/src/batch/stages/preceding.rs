@@ -159,7 +159,10 @@ impl<'m> StageBuilder<'m> {
         let is_write = step.action == RowAction::Write;
         let is_new_row = !self.current.preceding.has_written(&names);
         let looks_up = step.action == RowAction::ExpectNoRow;
-        let checks = !looks_up && !mapping.removes_moved_rows() && is_new_row && step.may_miss_its_row();
+        let checks = !looks_up
+            && !mapping.removes_moved_rows()
+            && is_new_row
+            && step.may_miss_its_row(&row.record_key);
         let deletes_others = is_write && mapping.removes_moved_rows() && is_new_row;
         let deletes = step.action == RowAction::Delete
             && (mapping.removes_moved_rows() || row.has_record_key_outside_key(step));
