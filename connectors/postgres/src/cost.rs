@@ -26,9 +26,13 @@ const PLANNING: Work = Work { fixed: 150, for_column: 12 };
 /// Compiling and planning the statement of a block for one table and operation.
 const COMPILATION: Work = Work { fixed: 500, for_column: 50 };
 /// What a row costs more in a block than in a statement for many rows.
-const SINGLE_ROW: Work = Work { fixed: 7, for_column: 1 };
+const SINGLE_ROW: Work = Work { fixed: 18, for_column: 1 };
 /// Starting a block, apart from its round trips.
 const BLOCK: u64 = 400;
+
+/// Up to this length, a round trip counts half. A short wait hardly slows the sink, whereas the server's work
+/// takes time from its other users.
+const SHORT_WAIT: u64 = 2000;
 
 /// A table usually needs this many prepared statements, for its upserts and its deletes.
 const STATEMENTS_FOR_TABLE: usize = 2;
@@ -64,8 +68,10 @@ impl Prices {
             false => 1,
         };
 
+        let measured = link.round_trip();
+        let round_trip = measured - measured.min(SHORT_WAIT) / 2;
+
         // A block has a reusable statement for its values, and then runs in one round trip.
-        let round_trip = link.round_trip();
         let block = BLOCK + round_trip * (if link.is_pooled() { 3 } else { 2 });
         Self { round_trip, trips_if_reusable, block }
     }
