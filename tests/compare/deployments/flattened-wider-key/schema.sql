@@ -1,0 +1,1 @@
+CREATE TABLE visits (id integer, day integer, pages integer, PRIMARY KEY (id, day));

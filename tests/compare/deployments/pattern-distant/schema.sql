@@ -1,0 +1,12 @@
+CREATE TABLE ev_t0 (id bigint PRIMARY KEY, type text, note text);
+CREATE TABLE ev_t1 (id bigint PRIMARY KEY, type text, note text);
+CREATE TABLE ev_t2 (id bigint PRIMARY KEY, type text, note text);
+CREATE TABLE ev_t3 (id bigint PRIMARY KEY, type text, note text);
+CREATE TABLE ev_t4 (id bigint PRIMARY KEY, type text, note text);
+CREATE TABLE ev_t5 (id bigint PRIMARY KEY, type text, note text);
+CREATE TABLE ev_t6 (id bigint PRIMARY KEY, type text, note text);
+CREATE TABLE ev_t7 (id bigint PRIMARY KEY, type text, note text);
+CREATE TABLE ev_t8 (id bigint PRIMARY KEY, type text, note text);
+CREATE TABLE ev_t9 (id bigint PRIMARY KEY, type text, note text);
+CREATE TABLE ev_t10 (id bigint PRIMARY KEY, type text, note text);
+CREATE TABLE ev_t11 (id bigint PRIMARY KEY, type text, note text);
