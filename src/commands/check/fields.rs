@@ -183,6 +183,7 @@ fn describe(
     }
 
     if !statements.is_empty() {
+        statements.extend(survey.guards(&promoted.wanted));
         let sql = format!(
             "-- Sink {}. The types fit the values that are stored now, so pause the sink until this has run.\n{statements}",
             sink.name

@@ -1,5 +1,7 @@
 //! Writes the options that mark the columns whose types were guessed from values without a schema.
 
+use super::sql::comment;
+use crate::config::TableMappingSection;
 use crate::config::quoting::literal_string;
 use crate::dialect::types::ColumnType::{self, Decimal, Double, Integer, LocalTimestamp, WideDecimal};
 
@@ -25,4 +27,19 @@ pub(crate) fn guess_marks(guessed: &[(String, ColumnType)], existing: [&[String]
         }
     }
     lines
+}
+
+/// Returns a SQL comment with the options that guard these columns, unless the mapping has them.
+pub(super) fn guard_comment(
+    section: &TableMappingSection,
+    columns: &[(String, ColumnType)],
+) -> Option<String> {
+    let marks = guess_marks(columns, [&section.guessed_numbers, &section.guessed_local_times]);
+
+    let table = section.table.as_deref().unwrap_or("${topic}");
+    let advice = format!(
+        "So that no guessed type changes a later value, set this in the mapping with table = {table:?}, \
+             and restart the sink. It applies to the columns with these names in all tables of that mapping:"
+    );
+    (!marks.is_empty()).then(|| [advice.as_str()].into_iter().chain(marks.lines()).map(comment).collect())
 }

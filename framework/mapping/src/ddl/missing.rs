@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use oncesink_engine::internal::members::has_pattern;
 
-use super::guess_marks::guess_marks;
+use super::guess_marks::guard_comment;
 use super::needed::PlannedTables;
 use super::sample::SampledLayout;
 use super::sql::comment;
@@ -26,15 +26,7 @@ pub(super) struct GuessedColumns {
 impl GuessedColumns {
     /// Returns the comment with the options that guard the columns, unless the mapping has them.
     pub(super) fn script(&self) -> Option<String> {
-        let Self { section, columns, .. } = self;
-        let marks = guess_marks(columns, [&section.guessed_numbers, &section.guessed_local_times]);
-
-        let table = section.table.as_deref().unwrap_or("${topic}");
-        let advice = format!(
-            "So that no guessed type changes a later value, set this in the mapping with table = {table:?}, \
-             and restart the sink. It applies to the columns with these names in all tables of that mapping:"
-        );
-        (!marks.is_empty()).then(|| [advice.as_str()].into_iter().chain(marks.lines()).map(comment).collect())
+        guard_comment(&self.section, &self.columns)
     }
 }
 

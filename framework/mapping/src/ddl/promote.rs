@@ -177,8 +177,9 @@ impl Promotion {
                 "some rows also have a value in column {name}, and only their records tell which is right; {repair}"
             ));
         }
-        let chosen = self.candidates.iter().find(|one| is_preferred(one.shape)).or(self.candidates.first());
-        let Some(chosen) = chosen.filter(|_| self.path.iter().all(|name| is_addressable(name))) else {
+        let Some(chosen) =
+            self.chosen(is_preferred).filter(|_| self.path.iter().all(|name| is_addressable(name)))
+        else {
             return Err(format!(
                 "SQL cannot move all its values exactly; make sure that it has a column that accepts them, and {repair}"
             ));
@@ -187,6 +188,19 @@ impl Promotion {
         let addition =
             if self.target_exists { String::new() } else { self.addition(&name, chosen.new_type)? };
         Ok(addition + &self.updates(&self.table.quoted(&name), chosen))
+    }
+
+    /// Returns the name and the type of the column that [`Self::sql`] adds, unless it exists.
+    pub(super) fn new_column(
+        &self,
+        is_preferred: &dyn Fn(FieldShape) -> bool,
+    ) -> Option<(String, ColumnType)> {
+        let name = self.target.as_ref().ok().filter(|_| !self.target_exists)?;
+        Some((name.clone(), self.chosen(is_preferred)?.new_type))
+    }
+
+    fn chosen(&self, is_preferred: &dyn Fn(FieldShape) -> bool) -> Option<&Candidate> {
+        self.candidates.iter().find(|one| is_preferred(one.shape)).or(self.candidates.first())
     }
 
     fn addition(&self, name: &str, of: ColumnType) -> Result<String, String> {
@@ -242,11 +256,21 @@ fn new_column_name(
             && mapping.table.columns().iter().all(|column| !section.naming.matches(field, &column.name))
     };
 
-    match collecting.joined_name(path).filter(is_free) {
-        Some(field) if section.by_name != Some(false) && !is_outside_row => Ok(section.naming.column_name(&field)),
-        _ => Err("it cannot be matched to a new column by its name; add a column, map the field to it in columns, \
-                  and repeat this command".to_owned()),
+    let is_matched_by_name = section.by_name != Some(false) && !is_outside_row;
+    let field = collecting.joined_name(path);
+    if let Some(field) = field.clone().filter(|field| is_matched_by_name && is_free(field)) {
+        return Ok(section.naming.column_name(&field));
     }
+
+    // An entry of `columns` would have to fit every table of a pattern.
+    let remedy = match section.table_pattern() {
+        None => "add a column, map the field to it in columns",
+        Some(_) if is_matched_by_name && field.is_none() => {
+            "set flatten = \"_\", with which every nested field fills the column that has its joined name"
+        }
+        Some(_) => "give its table a mapping of its own, add a column, map the field to it in columns",
+    };
+    Err(format!("it cannot be matched to a new column by its name; {remedy}, and repeat this command"))
 }
 
 impl Candidate {

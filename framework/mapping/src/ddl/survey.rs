@@ -9,7 +9,9 @@ use oncesink_engine::Record;
 use oncesink_engine::internal::names;
 
 use super::columns::is_worth_flattening;
+use super::guess_marks::guard_comment;
 use super::promote::Promotion;
+use crate::config::TableMappingSection;
 use crate::decode::arena::RecordArena;
 use crate::decode::json_merge::object;
 use crate::dialect::json::FieldShape;
@@ -47,6 +49,10 @@ pub trait FieldSurvey: Send {
     /// Returns `None` if no row and no record has the field.
     fn promotion(&self, field: &str) -> Option<Result<String, String>>;
 
+    /// Returns a SQL comment with the options that keep the new columns of these fields from changing a later
+    /// value, unless the mapping has them.
+    fn guards(&self, fields: &[String]) -> Option<String>;
+
     /// Returns the column that the template of `create_like` needs for a promoted field.
     fn template_column(&self, field: &str) -> Option<TemplateColumn>;
 }
@@ -62,6 +68,7 @@ pub struct TemplateColumn {
 
 pub(super) struct MappingSurvey {
     column: String,
+    section: TableMappingSection,
     /// The tables that exist come first.
     tables: Vec<SurveyedTable>,
     existing_tables: usize,
@@ -139,6 +146,7 @@ impl MappingSurvey {
         };
         let mut survey = Self {
             column,
+            section: section.clone(),
             tables,
             existing_tables: mappings.iter().filter(|mapping| exists(mapping)).count(),
             template: template.and_then(|mapping| SurveyedTable::new(mapping, promoted)),
@@ -175,6 +183,10 @@ impl MappingSurvey {
     /// Returns whether a shape suits the values of a field in all tables.
     fn suits_all(&self, field: &str, shape: FieldShape) -> bool {
         self.tables.iter().filter_map(|table| table.promotion(field)).all(|promotion| promotion.suits(shape))
+    }
+
+    fn is_preferred(&self, field: &str, shape: FieldShape) -> bool {
+        !self.has_alike_tables || self.suits_all(field, shape)
     }
 
     fn add_names(&mut self, document: &str) {
@@ -239,7 +251,7 @@ impl FieldSurvey for MappingSurvey {
 
     fn promotion(&self, field: &str) -> Option<Result<String, String>> {
         self.tables.iter().find_map(|table| table.promotion(field))?;
-        let is_preferred = |shape| !self.has_alike_tables || self.suits_all(field, shape);
+        let is_preferred = |shape| self.is_preferred(field, shape);
 
         let statements = self.tables[..self.existing_tables].iter().filter_map(|table| {
             let sql = table.promotion(field)?.sql(&is_preferred);
@@ -249,6 +261,18 @@ impl FieldSurvey for MappingSurvey {
             }))
         });
         Some(statements.collect())
+    }
+
+    fn guards(&self, fields: &[String]) -> Option<String> {
+        // The template needs a guard only if some table does, because its type suits the values of all.
+        let mut columns = Vec::new();
+        for field in fields {
+            let promotions = self.tables.iter().filter_map(|table| table.promotion(field));
+            columns.extend(
+                promotions.filter_map(|one| one.new_column(&|shape| self.is_preferred(field, shape))),
+            );
+        }
+        guard_comment(&self.section, &columns)
     }
 
     fn template_column(&self, field: &str) -> Option<TemplateColumn> {

@@ -38,6 +38,8 @@ async fn event_types_get_their_tables_and_a_promoted_field_its_columns() {
     let found = pipeline.schema.texts("SELECT concat(boat, ' | ', other_fields) FROM ev_fee_paid").await;
     assert_eq!(found, Vec::from_iter(expected.lines().skip(1)));
     assert_command_output(&pipeline, "check", 0, "collects amount, berth;").await;
+    assert_command_output(&pipeline, "check --ddl --promote berth", 0, "-- guessed_numbers = [\"berth\"]")
+        .await;
 
     run_sql_of(&pipeline, "check --ddl --promote amount").await;
     assert_eq!(rows(&pipeline, "ev_fee_paid", "amount, other_fields").await, "31.5");
@@ -47,6 +49,27 @@ async fn event_types_get_their_tables_and_a_promoted_field_its_columns() {
     pipeline.run_until_end().await;
     assert_eq!(rows(&pipeline, "ev_fine_paid", "amount").await, "0.25");
     pipeline.cli("verify").await.assert_success();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_advice_for_a_nested_field_halts_no_other_table() {
+    let mapping = "table = 'ev_${value.type}', create_like = 'model', unknown_fields = 'merge:rest'";
+    let mut pipeline = with_tables::<Schema>(1, &format!("table = {{ {mapping} }}"), &[]).await;
+    pipeline.schema.execute("CREATE TABLE model (id integer, rest jsonb)").await;
+    let events =
+        |email: &str| [json!({ "type": "a", "who": { "email": email } }), json!({ "type": "b", "id": 1 })];
+    send_values(&pipeline, events("first")).await;
+    pipeline.run_until_end().await;
+
+    let advice = pipeline.cli("check --ddl --promote who.email").await;
+    assert!(format!("{advice:?}").contains("set flatten = "), "{advice:?}");
+    pipeline.sink_lines = format!("table = {{ {mapping}, flatten = '_' }}");
+    pipeline.schema.execute(&pipeline.cli("check --ddl --promote who.email").await.assert_success()).await;
+
+    send_values(&pipeline, events("second")).await;
+    pipeline.run_until_end().await;
+    assert_eq!(pipeline.schema.texts("SELECT who_email FROM ev_a ORDER BY 1").await, ["first", "second"]);
+    assert_eq!(pipeline.schema.count("ev_b").await, 2);
 }
 
 async fn tenants_are_added_and_removed<H: TestDatabase>() {
