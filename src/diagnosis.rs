@@ -501,7 +501,11 @@ fn diagnose_process(facts: &PartitionFacts<'_>, diagnosis: &mut PartitionDiagnos
                     diagnosis.set(PartitionState::Blocked, Some(message), Some(facts.create_table()));
                     diagnosis.alternatives.push(facts.skip_valid_record(row));
                 }
-                None => diagnosis.set(PartitionState::Blocked, reason, row.map(|row| facts.skip(row))),
+                None => diagnosis.set(
+                    PartitionState::Blocked,
+                    reason,
+                    row.map(|row| facts.skip_valid_record(row)),
+                ),
             }
         }
         (Some(group), _) if group.is_rebalancing => {

@@ -13,8 +13,11 @@ use crate::store::Tx;
 /// column whose default uses the sequence of some table, which all copies would share and depend on.
 const TEMPLATE: &str = "
     SELECT c.relkind IN ('r', 'p') AS is_table,
-           CASE WHEN NOT has_table_privilege(c.oid, 'SELECT')
-                THEN format('GRANT SELECT ON %I.%I TO %I;', n.nspname, c.relname, current_user) END AS missing_grant,
+           NULLIF(concat_ws(' ',
+               CASE WHEN NOT has_schema_privilege(n.oid, 'USAGE')
+                    THEN format('GRANT USAGE ON SCHEMA %I TO %I;', n.nspname, current_user) END,
+               CASE WHEN NOT has_table_privilege(c.oid, 'SELECT')
+                    THEN format('GRANT SELECT ON %I.%I TO %I;', n.nspname, c.relname, current_user) END), '') AS missing_grant,
            (SELECT min(a.attname::text)
               FROM pg_catalog.pg_attrdef d
               JOIN pg_catalog.pg_attribute a ON a.attrelid = d.adrelid AND a.attnum = d.adnum

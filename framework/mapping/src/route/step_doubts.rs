@@ -51,7 +51,7 @@ impl RowStep<'_, '_> {
         let can_be_written = !name.table.contains('.') && !table.contains("${");
         match pattern.conditions_of(self.input.tested).filter(|_| can_be_written) {
             Some(conditions) => format!(
-                "{warning}. For this table alone, put it into a copy of the mapping that has table = {}, {}",
+                "{warning}. For this table alone, find all values that name it, and put the entry into a copy of the mapping that has table = {}, {}",
                 toml_string(&table),
                 conditions.join(", ")
             ),

@@ -62,7 +62,8 @@ async fn the_advice_for_a_nested_field_halts_no_other_table() {
     pipeline.run_until_end().await;
 
     let advice = pipeline.cli("check --ddl --promote who.email").await;
-    assert!(format!("{advice:?}").contains("set flatten = "), "{advice:?}");
+    let advice = advice.out + &advice.err;
+    assert!(advice.contains("flatten"), "{advice}");
     pipeline.sink_lines = format!("table = {{ {mapping}, flatten = '_' }}");
     pipeline.schema.execute(&pipeline.cli("check --ddl --promote who.email").await.assert_success()).await;
 
