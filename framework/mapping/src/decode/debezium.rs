@@ -61,7 +61,7 @@ impl<'b> ChangeEvent<'b> {
             None => has_rows && object.get("source").is_some_and(|source| source.value.is_object()),
         };
         if is_whole && !is_audit_row(object, is_column) {
-            let row = |name| Ok(value.field(name)?.filter(|row| row.raw != "null").map(RowLocation::Nested));
+            let row = |name| Ok(object.get(name).filter(|row| !row.value.is_null()).map(RowLocation::Nested));
             return Self::from_op(op.unwrap_or_default(), row);
         }
 
@@ -98,12 +98,12 @@ impl<'b> ChangeEvent<'b> {
             |what: &str| Err(RecordError::new(Reason::InvalidJson, format!("a change event {what}")));
         match op {
             "\"c\"" | "\"r\"" | "\"u\"" => match row("after")? {
-                Some(RowLocation::Nested(after)) if after.raw.starts_with('"') => malformed(
+                Some(RowLocation::Nested(after)) if after.value.is_string() => malformed(
                     "whose after field is a string, as with MongoDB; flatten the events in the source \
                      connector (ExtractNewDocumentState)",
                 ),
                 Some(RowLocation::TopLevel) => Ok(Self::Row(RowLocation::TopLevel)),
-                Some(row @ RowLocation::Nested(after)) if after.raw.starts_with('{') => Ok(Self::Row(row)),
+                Some(row @ RowLocation::Nested(after)) if after.value.is_object() => Ok(Self::Row(row)),
                 _ => malformed("without a row in its after field"),
             },
             "\"d\"" => Ok(Self::Delete(row("before")?)),

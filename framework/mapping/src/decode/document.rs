@@ -61,7 +61,7 @@ pub(crate) enum RowLocation<'b> {
     /// The value itself is the row.
     TopLevel,
     /// The row is this part of the value.
-    Nested(JsonNode<'b>),
+    Nested(FieldValue<'b>),
 }
 
 /// What the documents of one [`DocumentDecoder`] share.
@@ -201,11 +201,18 @@ impl<'b> Document<'b> {
     /// Like [`Document::value_at`], but returns JSON.
     #[inline]
     pub(crate) fn json_at(&self, path: &[impl AsRef<str>]) -> Result<Option<JsonNode<'b>>, RecordError> {
-        let as_json = |field: FieldValue<'b>| JsonNode {
-            raw: self.context.arena.json(field.value),
-            schema: field.schema,
-        };
-        Ok(self.value_at(path)?.map(as_json))
+        Ok(self.value_at(path)?.map(|field| self.json_of(field)))
+    }
+
+    #[inline]
+    fn json_of(&self, field: FieldValue<'b>) -> JsonNode<'b> {
+        JsonNode { raw: self.context.arena.json(field.value), schema: field.schema }
+    }
+
+    /// Returns the elements of a document that is an array. [`DocumentDecoder::element`] makes a document of
+    /// each.
+    pub(crate) fn elements(&self) -> Result<Vec<FieldValue<'b>>, RecordError> {
+        Ok(self.node().elements()?.into_iter().map(FieldValue::from).collect())
     }
 
     /// Returns a top-level field as JSON.
@@ -217,7 +224,7 @@ impl<'b> Document<'b> {
     pub(crate) fn row(&self, location: RowLocation<'b>) -> JsonNode<'b> {
         match location {
             RowLocation::TopLevel => self.node(),
-            RowLocation::Nested(node) => node,
+            RowLocation::Nested(row) => self.json_of(row),
         }
     }
 }
@@ -268,6 +275,13 @@ impl<'b> DocumentDecoder<'b> {
     #[inline]
     pub(crate) fn document(&self, node: JsonNode<'b>) -> Document<'b> {
         Document::from_json(node, &self.context)
+    }
+
+    /// Returns one of the values into which a record was split. It can have an envelope of its own.
+    pub(crate) fn element(&mut self, element: FieldValue<'b>) -> Result<Document<'b>, RecordError> {
+        let raw = self.context.arena.json(element.value);
+        let payload = self.open_envelope(raw.as_bytes())?;
+        Ok(payload.unwrap_or_else(|| self.document(JsonNode { raw, schema: element.schema })))
     }
 
     /// Returns a record's value, or `None` for a tombstone. A string that contains a JSON object is read as

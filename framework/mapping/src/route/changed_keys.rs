@@ -137,9 +137,9 @@ impl<'b> RowStep<'_, 'b> {
         let members = fields.iter().chain(old).map(|(name, raw)| format!("{}:{raw}", json::string(name)));
         let raw = self.input.arena.keep(&format!("{{{}}}", Vec::from_iter(members).join(",")));
 
-        let delete_of = |row| Self {
+        let delete_of = |row: JsonNode<'b>| Self {
             action: RowAction::Delete,
-            location: Some(RowLocation::Nested(row)),
+            location: Some(RowLocation::Nested(row.into())),
             kind: StepKind::OldKey,
             ..*self
         };

@@ -26,6 +26,7 @@ use crate::decode::document::{Document, DocumentDecoder, JsonNode};
 use crate::decode::error::RecordError;
 use crate::decode::json;
 use crate::decode::key::RecordKey;
+use crate::decode::object::FieldValue;
 use crate::decode::text::{TextDecoder, TextFormat};
 use crate::map::mapping::Mapping;
 
@@ -192,7 +193,7 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
         };
 
         if self.splits_values && value.starts_with(b'[') {
-            return match value.node().elements() {
+            return match value.elements() {
                 Ok(elements) => self.route_split_values(record, elements, &key, payloads, on_value),
                 Err(error) => self.topic.skip_or_reject(record, &key, error),
             };
@@ -203,7 +204,7 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
         match self.route_value(record, Some(value), &key, no_index, payloads, on_value) {
             Err(bad) if self.splits_values && bad.reason == Reason::InvalidJson => {
                 let objects = json::split_concatenated(value.node().raw).ok_or(bad)?;
-                let objects = objects.into_iter().map(|raw| JsonNode { raw, schema: None }).collect();
+                let objects = objects.into_iter().map(|raw| JsonNode { raw, schema: None }.into()).collect();
                 self.route_split_values(record, objects, &key, payloads, on_value)
             }
             result => result,
@@ -296,22 +297,19 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
     fn route_split_values(
         &mut self,
         record: &Record<'b>,
-        values: Vec<JsonNode<'b>>,
+        values: Vec<FieldValue<'b>>,
         key: &Result<RecordKey<'b>, RecordError>,
         payloads: Payloads<'_, 'b>,
         on_value: &mut dyn FnMut(&RoutedValue<'_, 'b>) -> RecordResult,
     ) -> RecordResult {
-        for (nth, node) in values.into_iter().enumerate() {
+        for (nth, element) in values.into_iter().enumerate() {
             // A blank line of CSV has an index, but no row. A record with a schema is not CSV.
-            if node.raw == "null" && self.csv.is_some() && matches!(record.framed_value(), Ok(None)) {
+            if element.value.is_null() && self.csv.is_some() && matches!(record.framed_value(), Ok(None)) {
                 continue;
             }
 
-            let bytes = node.raw.as_bytes();
-            let payload =
-                self.value_decoder.open_envelope(bytes).map_err(|error| self.topic.reject(record, error))?;
-            let value = payload.unwrap_or_else(|| self.value_decoder.document(node));
-
+            let value =
+                self.value_decoder.element(element).map_err(|error| self.topic.reject(record, error))?;
             let of_value = (value.is_payload || payloads.of_value.is_some()).then_some(&value);
             self.route_value(
                 record,

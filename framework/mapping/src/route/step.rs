@@ -266,13 +266,13 @@ impl<'i, 'b> RoutedValue<'i, 'b> {
         step: &mut dyn FnMut(ActionWithRow<'b>, Option<usize>) -> RecordResult,
     ) -> RecordResult {
         let reject = |error| Box::new(mapping.reject(self.record, error, None));
-        let Some(rows) = value.json_at(path).map_err(reject)? else {
+        let Some(rows) = value.value_at(path).map_err(reject)? else {
             self.note_null_rows(mapping, path);
             step((RowAction::Nothing, None), None)?;
             return self.check_nothing_is_lost(mapping, value, path);
         };
 
-        let is_null = rows.raw == "null";
+        let is_null = rows.value.is_null();
         if mapping.replaces() && !(is_null && mapping.section.null_rows == Some(NullRowsAction::Keep)) {
             step((RowAction::Clear, None), None)?;
         } else if is_null {
@@ -280,13 +280,19 @@ impl<'i, 'b> RoutedValue<'i, 'b> {
         }
 
         let write = |row| (RowAction::Write, Some(row));
+        if rows.value.is_object() {
+            return step(
+                write(if path.is_empty() { RowLocation::TopLevel } else { RowLocation::Nested(rows) }),
+                None,
+            );
+        }
+
+        let rows = value.row(RowLocation::Nested(rows));
         match rows.raw.as_bytes() {
             _ if json::is_null_or_empty_array(rows.raw) => step((RowAction::Nothing, None), None),
-            [b'{', ..] if path.is_empty() => step(write(RowLocation::TopLevel), None),
-            [b'{', ..] => step(write(RowLocation::Nested(rows)), None),
             [b'[', ..] => {
                 let mut elements = rows.elements().map_err(reject)?.into_iter().enumerate();
-                elements.try_for_each(|(nth, row)| step(write(RowLocation::Nested(row)), Some(nth)))
+                elements.try_for_each(|(nth, row)| step(write(RowLocation::Nested(row.into())), Some(nth)))
             }
             _ => Err(reject(not_rows(path))),
         }
@@ -312,14 +318,15 @@ impl<'i, 'b> RoutedValue<'i, 'b> {
         };
         match rows.raw.as_bytes() {
             [b'{', ..] if path.is_empty() => step(delete(Some(RowLocation::TopLevel)), None),
-            [b'{', ..] => step(delete(Some(RowLocation::Nested(rows))), None),
+            [b'{', ..] => step(delete(Some(RowLocation::Nested(rows.into()))), None),
             [b'[', ..] => {
                 let elements = rows.elements().map_err(reject)?;
                 if elements.is_empty() && !mapping.has_key_in_row() {
                     return step(delete(None), None);
                 }
                 let mut elements = elements.into_iter().enumerate();
-                elements.try_for_each(|(nth, row)| step(delete(Some(RowLocation::Nested(row))), Some(nth)))
+                elements
+                    .try_for_each(|(nth, row)| step(delete(Some(RowLocation::Nested(row.into()))), Some(nth)))
             }
             _ => Err(reject(not_rows(path))),
         }
@@ -480,7 +487,7 @@ impl<'b> RowStep<'_, 'b> {
     pub(crate) fn has_object_row(&self) -> bool {
         match self.location {
             Some(RowLocation::TopLevel) => self.input.value.is_some_and(|value| value.starts_with(b'{')),
-            Some(RowLocation::Nested(row)) => row.raw.starts_with('{'),
+            Some(RowLocation::Nested(row)) => row.value.is_object(),
             None => false,
         }
     }

@@ -18,12 +18,12 @@ impl RowStep<'_, '_> {
         if !mapping.takes_delete_key_from_before || self.action != RowAction::Write {
             return None;
         }
-        let Some(RowLocation::Nested(after)) = self.location else { return None };
+        let Some(RowLocation::Nested(_)) = self.location else { return None };
         let before = self.input.value?.field("before").ok()??;
 
         let old = mapping.key_values(before.raw);
         let is_known = old.iter().all(|(_, raw)| raw.is_some_and(|raw| raw != "null"));
-        if !is_known || old == mapping.key_values(after.raw) {
+        if !is_known || old == mapping.key_values(self.row()?.raw) {
             return None;
         }
         // The write then deletes all other rows of its record key.
@@ -31,7 +31,7 @@ impl RowStep<'_, '_> {
             return None;
         }
 
-        let location = Some(RowLocation::Nested(before));
+        let location = Some(RowLocation::Nested(before.into()));
         let delete = Self { action: RowAction::Delete, location, kind: StepKind::OldKey, ..*self };
         (!delete.has_same_key_as(self)).then_some(delete)
     }

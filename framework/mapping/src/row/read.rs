@@ -46,7 +46,8 @@ impl<'b> RowBuilder<'b> {
                 self.fill_slots(mapping, row, value.schema)?;
                 needs_completion_from_schema(step, row, value.schema)
             }
-            RowLocation::Nested(node) => {
+            RowLocation::Nested(_) => {
+                let node = value.row(location);
                 let row = self.nested_rows.read(node)?;
                 self.fill_slots(mapping, &row, node.schema)?;
                 let needs_completion = needs_completion_from_schema(step, &row, node.schema);

@@ -99,7 +99,9 @@ pub(super) fn read<'b, K: DeserializeOwned, R: DeserializeOwned, B: DeserializeO
                     _ => Operation::Unknown,
                 },
                 key: typed_key()?,
-                before: before(old.filter(|old| old.raw != "null").map(RowLocation::Nested))?,
+                before: before(
+                    old.filter(|old| old.raw != "null").map(|old| RowLocation::Nested(old.into())),
+                )?,
                 after: read_row(event, after, "after", context)?,
             }
         }
@@ -120,7 +122,7 @@ fn read_row<'b, T: DeserializeOwned>(
         RowLocation::TopLevel => {
             ValueDeserializer::of_document(event, context).with_role(Role::FlattenedRow).read()?
         }
-        RowLocation::Nested(node) => ValueDeserializer::of_field(node.into(), context)
+        RowLocation::Nested(row) => ValueDeserializer::of_field(row, context)
             .with_role(Role::Row)
             .read()
             .map_err(|error| error.in_field(field))?,
