@@ -1,11 +1,15 @@
 //! [`RecordArena`], which owns the text that is derived from records.
 
+use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
+use bumpalo::Bump;
+
 use super::registry::CachedSchema;
+use super::scan;
 use super::schema::Schema;
-use crate::value::{ConversionError, Value};
+use crate::value::{self, ConversionError, Value};
 
 /// The number of bytes at which an arena should be replaced before the next record.
 const FULL: usize = 1 << 20;
@@ -15,7 +19,8 @@ const FULL: usize = 1 << 20;
 /// Whoever reads records keeps an arena for as long as their values are in use.
 #[derive(Default)]
 pub(crate) struct RecordArena {
-    texts: typed_arena::Arena<u8>,
+    /// Holds everything that need not be dropped.
+    plain: Bump,
     faults: typed_arena::Arena<ConversionError>,
     registry_schemas: typed_arena::Arena<Arc<CachedSchema>>,
     connect_schemas: typed_arena::Arena<Arc<Schema>>,
@@ -33,7 +38,7 @@ impl RecordArena {
 
     pub(crate) fn keep(&self, text: &str) -> &str {
         self.size.update(|size| size + text.len());
-        self.texts.alloc_str(text)
+        self.plain.alloc_str(text)
     }
 
     /// Returns the JSON form of a value. It is only printed if the value did not come from JSON.
@@ -42,13 +47,34 @@ impl RecordArena {
         value.existing_json().unwrap_or_else(|| self.print(&value))
     }
 
+    /// Returns the content of a value whose JSON form is a string.
+    #[inline]
+    pub(crate) fn text<'b>(&'b self, value: Value<'b>) -> Result<Cow<'b, str>, ConversionError> {
+        value.as_text().map_or_else(|| value::text(self.json(value)), |text| Ok(text.into()))
+    }
+
     /// Prints a value as JSON, and keeps the text.
     pub(crate) fn print(&self, value: &Value<'_>) -> &str {
+        if let Value::Text(text) = *value
+            && !scan::needs_escapes(text)
+        {
+            return self.quote(text);
+        }
+
         let mut scratch = self.scratch.borrow_mut();
         scratch.clear();
         value.write_json(&mut scratch);
         // The printer only writes UTF-8.
         self.keep(str::from_utf8(&scratch).unwrap_or_default())
+    }
+
+    fn quote(&self, text: &str) -> &str {
+        self.size.update(|size| size + text.len() + 2);
+        let mut json = bumpalo::collections::String::with_capacity_in(text.len() + 2, &self.plain);
+        json.push('"');
+        json.push_str(text);
+        json.push('"');
+        json.into_bump_str()
     }
 
     /// Returns a string value that does not borrow from `text`.

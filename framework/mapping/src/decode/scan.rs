@@ -129,6 +129,12 @@ fn plain_end(bytes: &[u8], mut at: usize) -> usize {
     at
 }
 
+/// Returns whether the JSON string for a text has an escape.
+#[inline]
+pub(super) fn needs_escapes(text: &str) -> bool {
+    plain_end(text.as_bytes(), 0) < text.len()
+}
+
 /// Returns the index after the closing quote of the string that contains `at`.
 #[inline(always)]
 fn string_end(bytes: &[u8], mut at: usize) -> Option<usize> {

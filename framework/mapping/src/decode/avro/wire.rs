@@ -115,7 +115,7 @@ impl<'b> AvroReader<'b> {
 
     #[inline(always)]
     pub(super) fn string(&mut self) -> Result<&'b str, WireError> {
-        std::str::from_utf8(self.bytes()?).map_err(|_| WireError::Utf8)
+        simdutf8::basic::from_utf8(self.bytes()?).map_err(|_| WireError::Utf8)
     }
 
     #[inline(always)]

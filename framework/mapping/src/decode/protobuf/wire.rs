@@ -158,8 +158,8 @@ impl<'b> ProtobufReader<'b> {
             ScalarType::Double => *value = Value::Double(f64::from_le_bytes(self.fixed()?)),
             ScalarType::Bool => *value = Value::Bool(self.varint()? != 0),
             ScalarType::Text => {
-                *value =
-                    Value::Text(str::from_utf8(self.delimited()?).map_err(|_| "a string that is not UTF-8")?)
+                let text = simdutf8::basic::from_utf8(self.delimited()?);
+                *value = Value::Text(text.map_err(|_| "a string that is not UTF-8")?);
             }
             ScalarType::Bytes => *value = Value::Bytes(self.delimited()?),
             ScalarType::Enum(names) => {
