@@ -37,15 +37,9 @@ impl<'b> EnvelopeFrame<'b> {
 #[derive(Default)]
 pub(super) struct EnvelopeReader<'b> {
     frames: Vec<EnvelopeFrame<'b>>,
-    /// Whether schemas are also remembered by the thread, because this reader sees only one record.
-    shares_schemas: bool,
 }
 
 impl<'b> EnvelopeReader<'b> {
-    pub(crate) fn for_one_record() -> Self {
-        Self { frames: Vec::new(), shares_schemas: true }
-    }
-
     /// Returns the payload of an envelope, or `None` if the bytes are not an envelope.
     pub(super) fn open(
         &mut self,
@@ -63,8 +57,7 @@ impl<'b> EnvelopeReader<'b> {
             return Ok(None);
         };
 
-        let parse = if self.shares_schemas { shared_schema } else { Schema::from_connect_json };
-        let schema = match parse(text)? {
+        let schema = match shared_schema(text)? {
             None if text != "null" => return Ok(None),
             schema => schema.map(|schema| context.arena.keep_connect_schema(schema, text.len())),
         };
@@ -78,7 +71,8 @@ impl<'b> EnvelopeReader<'b> {
     }
 }
 
-/// Like [`Schema::from_connect_json`], but reuses the schemas that this thread has parsed last.
+/// Like [`Schema::from_connect_json`], but reuses the schemas that this thread has parsed last. A
+/// reader lasts for at most one batch, which may have only a few records for each schema.
 fn shared_schema(text: &str) -> Result<Option<Arc<Schema>>, RecordError> {
     /// The most bytes of schema text that a thread keeps, unless a single schema is larger.
     const BYTES_MAX: usize = 1 << 20;

@@ -266,11 +266,6 @@ impl<'b> DocumentDecoder<'b> {
         }
     }
 
-    /// Creates a decoder that is dropped after one record. It opens envelopes.
-    pub(crate) fn for_one_record(arena: &'b RecordArena) -> Self {
-        Self { envelopes: EnvelopeReader::for_one_record(), ..Self::new(true, arena) }
-    }
-
     /// Wraps JSON text in a document, without parsing it yet.
     #[inline]
     pub(crate) fn document(&self, node: JsonNode<'b>) -> Document<'b> {

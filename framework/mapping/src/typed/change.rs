@@ -74,7 +74,7 @@ pub(super) fn read<'b, K: DeserializeOwned, R: DeserializeOwned, B: DeserializeO
     record: &Record<'b>,
     arena: &'b RecordArena,
 ) -> Result<Change<K, R, B>, RecordError> {
-    let mut decoder = DocumentDecoder::for_one_record(arena);
+    let mut decoder = DocumentDecoder::new(true, arena);
     // The key comes first, so that one round of fetches gets both schemas. Its error matters only for a row.
     let key = RecordKey::decode(record, &mut decoder);
     let value = value_of(record, &mut decoder)?;

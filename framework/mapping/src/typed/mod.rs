@@ -93,7 +93,7 @@ impl Decode for Record<'_> {
     fn decode<T: DeserializeOwned>(&self) -> Result<T, SinkError> {
         let arena = RecordArena::keeping_nanoseconds();
         let context = ConversionContext::generic(&arena);
-        let value = value_of(self, &mut DocumentDecoder::for_one_record(&arena));
+        let value = value_of(self, &mut DocumentDecoder::new(true, &arena));
         let result = value.and_then(|value| match value {
             Some(value) => ValueDeserializer::of_document(&value, context).read().map_err(RecordError::from),
             None => absent(context, Reason::Tombstone, "a record without a value"),
@@ -115,7 +115,7 @@ impl Decode for Record<'_> {
 
     fn decode_key<K: DeserializeOwned>(&self) -> Result<K, SinkError> {
         let arena = RecordArena::keeping_nanoseconds();
-        let key = RecordKey::decode(self, &mut DocumentDecoder::for_one_record(&arena));
+        let key = RecordKey::decode(self, &mut DocumentDecoder::new(true, &arena));
         let result = key.and_then(|key| read_key(&key, ConversionContext::generic(&arena)));
         result.map_err(|error| error.into_bad_record(self).into())
     }
