@@ -19,11 +19,38 @@ use crate::route::snapshot::FLATTENED_MARKS;
 static FIRST_MARK: LazyLock<Option<Regex>> =
     LazyLock::new(|| Regex::new(r#""first"|[\x05\x0a]first|["\x18\x30]first_in_data"#).ok());
 
+/// How Kafka Connect's JSON converter begins a record with a schema, and what it writes after the schema.
+const BEFORE_SCHEMA: &[u8] = br#"{"schema":{"#;
+const AFTER_SCHEMA: &[u8] = br#"},"payload":"#;
+
+/// Skips the embedded schemas of successive values, which make up most of their bytes.
+#[derive(Default)]
+struct SchemaSkipper {
+    /// Where the last schema ended. The next one is nearly always the same.
+    end: usize,
+}
+
+impl SchemaSkipper {
+    /// Returns what follows the schema of a value, or the whole value if it does not begin with one.
+    fn skip<'v>(&mut self, value: &'v [u8]) -> &'v [u8] {
+        static END: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r#"\},"payload":"#).ok());
+
+        if !value.starts_with(BEFORE_SCHEMA) {
+            return value;
+        }
+        if !value.get(self.end..).is_some_and(|rest| rest.starts_with(AFTER_SCHEMA)) {
+            self.end = END.as_ref().and_then(|end| end.find(value)).map_or(0, |end| end.start());
+        }
+        &value[self.end..]
+    }
+}
+
 /// Rules out nearly all records without decoding them.
-fn may_begin_snapshot(record: &Record<'_>) -> bool {
+fn may_begin_snapshot(record: &Record<'_>, schemas: &mut SchemaSkipper) -> bool {
     let header = |name: &str| record.readable_headers()?.last(name);
     let is_in_header = |name: &&str| header(name).is_some_and(|mark| mark.starts_with(b"first"));
-    record.value().is_some_and(|value| FIRST_MARK.as_ref().is_none_or(|mark| mark.is_match(value)))
+    let payload = record.value().map(|value| schemas.skip(value));
+    payload.is_some_and(|value| FIRST_MARK.as_ref().is_none_or(|mark| mark.is_match(value)))
         || FLATTENED_MARKS.iter().any(is_in_header)
 }
 
@@ -37,7 +64,10 @@ impl SinkMappings {
                 continue;
             }
 
-            for record in part.records().filter(|record| record.offset() > 0 && may_begin_snapshot(record)) {
+            let mut schemas = SchemaSkipper::default();
+            let is_suspect =
+                |record: &Record<'_>| record.offset() > 0 && may_begin_snapshot(record, &mut schemas);
+            for record in part.records().filter(is_suspect) {
                 let arena = RecordArena::default();
                 // A bad record has already been reported.
                 let _ = RecordRouter::new(routes, &arena).route(&record, &mut |step| {
@@ -52,6 +82,28 @@ impl SinkMappings {
                     }
                     Ok(())
                 });
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_schema_is_skipped_whatever_the_previous_value_was() {
+        let cases = [
+            (r#"{"schema":{"a":{}},"payload":1}"#, r#"},"payload":1}"#),
+            (r#"{"schema":{},"payload":{"a":{},"payload":2}}"#, r#"},"payload":{"a":{},"payload":2}}"#),
+            (r#"{"schema":{}, "payload":3}"#, r#"{"schema":{}, "payload":3}"#),
+            (r#"{"source":{},"payload":4}"#, r#"{"source":{},"payload":4}"#),
+        ];
+        for (previous, _) in cases {
+            for (value, rest) in cases {
+                let mut schemas = SchemaSkipper::default();
+                schemas.skip(previous.as_bytes());
+                assert_eq!(schemas.skip(value.as_bytes()), rest.as_bytes(), "{value} after {previous}");
             }
         }
     }
