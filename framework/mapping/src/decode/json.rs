@@ -206,7 +206,8 @@ impl<'b> Visitor<'b> for FieldNameVisitor {
 mod tests {
     use super::*;
 
-    const VALUES: [&str; 11] = [
+    const VALUES: [&str; 12] = [
+        r#"{"a":{"b":1,"c":1234567890,"d":"e","f":10.5,"g":[2],"h":30,"i": 4,"j":null,"k":5}}"#,
         r#"{"a": [1, -0.5e+3, {}, [ ], null], "b\n":{"c":[[true],false]}}"#,
         r#" { "a" : 1 , "é":"b","a":{"c":2} } "#,
         "{}",

@@ -7,6 +7,8 @@ use crate::value::Value;
 
 /// Any number of this many digits fits 64 bits.
 const DIGITS_MAX: usize = 18;
+/// A word in which each byte is 1.
+const EACH: u64 = u64::MAX / 255;
 
 /// Reads the value that begins at `at`, and returns the index of its end. The value is written in place,
 /// because a returned one would be copied through memory twice.
@@ -109,7 +111,6 @@ fn digits(bytes: &[u8], first: usize, size: &mut i64) -> Option<usize> {
 /// Returns the index of the next quote, backslash or control character. It tests eight bytes at a time.
 #[inline(always)]
 fn plain_end(bytes: &[u8], mut at: usize) -> usize {
-    const EACH: u64 = u64::MAX / 255;
     for eight in bytes.get(at..).unwrap_or_default().as_chunks().0 {
         let word = u64::from_le_bytes(*eight);
         // Subtracting sets the high bit of each byte that was smaller. A borrow can only falsify the bytes
@@ -179,7 +180,15 @@ fn nested_end(bytes: &[u8], mut at: usize) -> Option<usize> {
                 open = open.checked_mul(2)? | u64::from(opener == b'{');
                 is_complete = next(bytes, &mut { at })? == closer(open);
             }
-            _ => at = scalar_end(bytes, at - 1)?,
+            _ => {
+                at = scalar_end(bytes, at - 1)?;
+                if closer(open) == b'}' {
+                    (at, is_complete) = skip_scalar_members(bytes, at)?;
+                    if !is_complete {
+                        continue;
+                    }
+                }
+            }
         }
 
         while is_complete {
@@ -195,6 +204,45 @@ fn nested_end(bytes: &[u8], mut at: usize) -> Option<usize> {
             expect(bytes, &mut at, b'"')?;
             at = string_end(bytes, at)?;
             expect(bytes, &mut at, b':')?;
+        }
+    }
+}
+
+/// Skips the members after a value in an object, as long as they have scalar values and no whitespace. Most
+/// nested objects are like that, and this loop needs no stack.
+///
+/// Returns the end of the last value and true, or else the index after a colon and false.
+#[inline(always)]
+fn skip_scalar_members(bytes: &[u8], mut at: usize) -> Option<(usize, bool)> {
+    while let Some([b',', b'"']) = bytes.get(at..at + 2) {
+        at = string_end(bytes, at + 2)?;
+        expect(bytes, &mut at, b':')?;
+        at = match *bytes.get(at)? {
+            b'"' => string_end(bytes, at + 1)?,
+            b'{' | b'[' | ..=b' ' => return Some((at, false)),
+            _ => match integer_end(bytes, at) {
+                Some(end) => end,
+                None => scalar_end(bytes, at)?,
+            },
+        };
+    }
+    Some((at, true))
+}
+
+/// Returns the end of a positive integer that a comma follows. It tests eight bytes at a time.
+#[inline(always)]
+fn integer_end(bytes: &[u8], mut at: usize) -> Option<usize> {
+    if !matches!(bytes.get(at), Some(b'1'..=b'9')) {
+        return None;
+    }
+    loop {
+        // This turns the digits into 0 to 9, and the sum sets the high bit of each larger byte. A carry can
+        // only falsify the bytes after the first such byte.
+        let word = u64::from_le_bytes(*bytes.get(at..)?.first_chunk()?) ^ (EACH * u64::from(b'0'));
+        let others = (word | word.wrapping_add(EACH * (0x80 - 10))) & (EACH << 7);
+        at += others.trailing_zeros() as usize / 8;
+        if others != 0 {
+            return (bytes.get(at) == Some(&b',')).then_some(at);
         }
     }
 }
