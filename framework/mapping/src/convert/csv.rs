@@ -9,7 +9,7 @@ use crate::decode::arena::RecordArena;
 use crate::decode::json;
 use crate::decode::object::FieldValue;
 use crate::dialect::capability::Class;
-use crate::value::{self, ConversionError, Decimal, Value, ValueInterpretation};
+use crate::value::{ConversionError, Decimal, Value, ValueInterpretation};
 
 /// Returns the boolean that a CSV value spells, if any.
 pub(crate) fn csv_boolean(text: &str) -> Option<bool> {
@@ -22,7 +22,7 @@ impl ColumnConverter {
     pub(crate) fn convert_csv<'b>(&self, value: Value<'b>, arena: &'b RecordArena) -> Value<'b> {
         let convert =
             |value| self.convert(&FieldValue::without_schema(value), ConversionContext::generic(arena));
-        let text = match (value::text(arena.json(value)), self.form.reading) {
+        let text = match (arena.text(value), self.form.reading) {
             (Ok(text), None) => text,
             (Ok(text), Some(ValueInterpretation::Epoch(_))) if text.is_empty() => text,
             _ => return convert(value),

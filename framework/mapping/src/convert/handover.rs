@@ -8,7 +8,7 @@ use std::borrow::Cow;
 
 use super::{ColumnConverter, no_non_finite};
 use crate::decode::arena::RecordArena;
-use crate::decode::markers;
+use crate::decode::{json, markers};
 use crate::dialect::capability::Class;
 use crate::table::column::{Cell, Table};
 use crate::table::typed::TypedValue;
@@ -49,8 +49,39 @@ impl ColumnConverter {
             Value::Quoted(json) | Value::Json(json) | Value::Number(json, ..) => {
                 table.encode(column, Cell::Json(json), &self.form, out)
             }
+            Value::Text(text) => self.encode_declined_text(table, column, text, arena, out),
             _ => self.encode_untyped(table, column, *value, arena, out),
         }
+    }
+
+    /// Appends a text that the connector has not taken as one. The digits in a CSV value are offered as a
+    /// number, which means the same to an integer or decimal column.
+    #[inline(never)]
+    fn encode_declined_text(
+        &self,
+        table: &dyn Table,
+        column: usize,
+        text: &str,
+        arena: &RecordArena,
+        out: &mut Vec<u8>,
+    ) -> Result<(), ConversionError> {
+        if self.takes_typed
+            && matches!(self.class, Class::Integer | Class::Unsigned | Class::Decimal)
+            && let Value::Number(_, unscaled, scale) = json::parse_value(text)
+        {
+            let start = out.len();
+            let is_taken = match scale {
+                0 => table.encode_typed_integer(column, unscaled, out),
+                _ => ScaledDecimal::new(unscaled, scale.into())
+                    .is_some_and(|number| table.encode_typed_decimal(column, number, out)),
+            };
+            if is_taken {
+                return Ok(());
+            }
+            out.truncate(start);
+        }
+
+        table.encode(column, Cell::Json(arena.print(&Value::Text(text))), &self.form, out)
     }
 
     #[inline(never)]

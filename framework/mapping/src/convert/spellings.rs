@@ -8,7 +8,7 @@ use crate::decode::arena::RecordArena;
 use crate::decode::schema::{Encoding, LogicalType, Schema};
 use crate::dialect::capability::Class;
 use crate::value::non_finite::NonFinite;
-use crate::value::{self, Decimal, Value, common_times};
+use crate::value::{Decimal, Value, common_times};
 
 /// Returns the boolean that a word or a number stands for.
 pub(crate) fn spelled_boolean(text: &str) -> Option<bool> {
@@ -79,7 +79,7 @@ impl ColumnConverter {
             return None;
         }
 
-        let text = value::text(arena.json(value)).ok()?;
+        let text = arena.text(value).ok()?;
         match self.class {
             Class::Boolean => spelled_boolean(&text).map(Value::Bool),
             Class::Float => NonFinite::from_name(&text).map(|found| self.non_finite_or_null(found)),

@@ -1,7 +1,7 @@
-//! [`RecordArena`], which owns the text that is derived from records.
+//! [`RecordArena`], which owns the text and the values that are derived from records.
 
 use std::borrow::Cow;
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::sync::Arc;
 
 use bumpalo::Bump;
@@ -9,7 +9,7 @@ use bumpalo::Bump;
 use super::registry::CachedSchema;
 use super::scan;
 use super::schema::Schema;
-use crate::value::{self, ConversionError, Value};
+use crate::value::{self, ConversionError, TypedObject, Value};
 
 /// The number of bytes at which an arena should be replaced before the next record.
 const FULL: usize = 1 << 20;
@@ -21,6 +21,8 @@ const FULL: usize = 1 << 20;
 pub(crate) struct RecordArena {
     /// Holds everything that need not be dropped.
     plain: Bump,
+    printed_objects: typed_arena::Arena<OnceCell<String>>,
+    name_lists: typed_arena::Arena<Vec<String>>,
     faults: typed_arena::Arena<ConversionError>,
     registry_schemas: typed_arena::Arena<Arc<CachedSchema>>,
     connect_schemas: typed_arena::Arena<Arc<Schema>>,
@@ -80,6 +82,27 @@ impl RecordArena {
     /// Returns a string value that does not borrow from `text`.
     pub(crate) fn string(&self, text: &str) -> Value<'_> {
         Value::Json(self.print(&Value::Text(text)))
+    }
+
+    /// Returns this many nulls, for a decoder to replace.
+    #[inline]
+    pub(super) fn blank_values<'b>(&'b self, count: usize) -> &'b mut [Value<'b>] {
+        self.size.update(|size| size + count * size_of::<Value<'_>>());
+        self.plain.alloc_slice_fill_copy(count, Value::Null)
+    }
+
+    pub(super) fn keep_object<'b>(
+        &'b self,
+        names: &'b [String],
+        values: &'b [Value<'b>],
+    ) -> &'b TypedObject<'b> {
+        self.size.update(|size| size + size_of::<TypedObject<'_>>());
+        self.plain.alloc(TypedObject::new(names, values, self.printed_objects.alloc(OnceCell::new())))
+    }
+
+    pub(super) fn keep_names(&self, names: Vec<String>) -> &[String] {
+        self.size.update(|size| size + names.iter().map(String::len).sum::<usize>());
+        self.name_lists.alloc(names)
     }
 
     /// Returns the value that stands for a failed conversion.

@@ -1,10 +1,11 @@
-//! Decodes CSV, quoted as in RFC 4180, into JSON objects of strings.
+//! Decodes CSV, quoted as in RFC 4180, into objects of texts.
 //!
 //! Invariant: an empty unquoted value is null, and `""` is an empty text. CSV libraries do not distinguish
 //! the two, and they silently repair wrong quotes.
 
 mod header;
 mod header_names;
+mod lines;
 mod null_markers;
 mod sample;
 
@@ -15,9 +16,9 @@ use serde::Deserialize;
 
 use self::header::{FieldOrder, IS_HEADER, changed_order};
 pub(crate) use self::header_names::HeaderNames;
+pub(super) use self::lines::{CsvNames, DecodedCsv, LineBuilder};
 pub(crate) use self::sample::json_number;
 use super::error::RecordError;
-use super::json_writer::JsonWriter;
 use crate::value::Value;
 
 const LINE_ENDS: [char; 2] = ['\r', '\n'];
@@ -136,42 +137,40 @@ impl CsvFormat {
         self.null.as_deref().filter(|_| self.null_in_text)
     }
 
-    /// Writes an object for one line, and an array for any other number of lines. If the configuration
-    /// `skips` some records by their value, a header is written like any line; see
-    /// [`CsvFormat::refuse_header`]. A line may lack its last `optional` values. A header gives the order of
-    /// the lines after it.
+    /// Returns an object for each line. If the configuration `skips` some records by their value, a header is
+    /// returned like any line; see [`CsvFormat::refuse_header`]. A line may lack its last `optional` values.
+    /// A header gives the order of the lines after it.
     ///
-    /// With `marks_blank_lines`, a blank line that is not empty becomes `null` in the array, so that it keeps
-    /// its index. If such a line is the whole text, `has_key_or_header` decides whether it is data.
-    pub(super) fn json(
+    /// With `marks_blank_lines`, a blank line that is not empty becomes a null among the lines, so that it
+    /// keeps its index. If such a line is the whole text, `has_key_or_header` decides whether it is data.
+    pub(super) fn decode<'b>(
         &self,
-        text: &str,
+        text: &'b str,
         has_key_or_header: impl FnOnce() -> bool,
         marks_blank_lines: bool,
         skips: bool,
         optional: usize,
-        out: &mut JsonWriter<'_>,
-    ) -> Result<(), RecordError> {
-        out.begin(text.len(), self.fields.iter().map(String::len).sum());
+        mut builder: LineBuilder<'_, 'b>,
+    ) -> Result<DecodedCsv<'b>, RecordError> {
+        builder.out.begin(text.len(), self.fields.iter().map(String::len).sum());
         // Spreadsheets begin a file with a byte order mark.
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         let (mut blank_lines, mut rest) = self.count_blank_lines(text);
         if rest.is_empty() && self.fields.len() > 1 {
             // If a key or a header identifies a row, the line `,,` says that all its fields are null.
             if blank_lines != 1 || !has_key_or_header() {
-                out.raw("[]");
-                return out.check();
+                return Ok(DecodedCsv::Lines(Vec::new()));
             }
             (blank_lines, rest) = (0, text.trim_matches(LINE_ENDS));
         }
 
-        let (mut separator, mut nth) = ("[", 0_usize);
+        let (mut lines, mut nth) = (Vec::new(), 0_usize);
         let mut order: Option<FieldOrder> = None;
         loop {
             let marks = if marks_blank_lines { blank_lines } else { 0 };
             for _ in 0..marks {
-                out.raw(std::mem::replace(&mut separator, ","));
-                out.raw("null");
+                lines.push(Value::Null);
+                builder.out.raw(",null");
             }
             // Even an empty text has one line here, which is a null for a single field.
             if nth > 0 && rest.is_empty() {
@@ -195,19 +194,23 @@ impl CsvFormat {
 
             let is_only_line = nth == 1 && blank_lines == 0 && rest.is_empty();
             if !is_only_line {
-                out.raw(std::mem::replace(&mut separator, ","));
+                builder.out.raw(",");
             }
-            match &order {
-                None => object(self.fields.iter().zip(&line), out),
-                Some(order) => object(order.name_values(self, &line, optional).map_err(invalid)?, out),
-            }
-            out.check()?;
+            let object = match &order {
+                None => builder.in_order(&line)?,
+                Some(order) => {
+                    builder.reordered(&order.name_values(self, &line, optional).map_err(invalid)?)?
+                }
+            };
             if is_only_line {
-                return Ok(());
+                return Ok(DecodedCsv::Line(object));
             }
+            lines.push(Value::Object(object));
         }
-        out.raw(if separator == "[" { "[]" } else { "]" });
-        out.check()
+
+        // The punctuation is written only because it counts towards the limit on the size.
+        builder.out.raw("]");
+        builder.out.check().map(|()| DecodedCsv::Lines(lines))
     }
 
     /// Returns the values of a text that consists of one line.
@@ -291,8 +294,9 @@ impl CsvFormat {
 
     fn value<'t>(&self, rest: &mut &'t str) -> Result<Option<Cow<'t, str>>, &'static str> {
         let Some(quoted) = rest.strip_prefix('"') else {
-            let (value, after) = rest.split_at(rest.find([self.delimiter, '\r', '\n']).unwrap_or(rest.len()));
-            if value.trim_start().starts_with('"') {
+            let (value, after) = rest.split_at(self.end_of_unquoted(rest));
+            let may_begin_with_space = !value.as_bytes().first().is_some_and(u8::is_ascii_graphic);
+            if may_begin_with_space && value.trim_start().starts_with('"') {
                 return Err("a space before the opening quote");
             }
             *rest = after;
@@ -302,16 +306,30 @@ impl CsvFormat {
             });
             return Ok((!value.is_empty() && !is_marker).then_some(value.into()));
         };
-        let mut end = 0;
+        let (mut end, mut has_quotes) = (0, false);
         loop {
             end += quoted[end..].find('"').ok_or("a quote that is not closed")?;
             *rest = &quoted[end + 1..];
             if !rest.starts_with('"') {
                 let is_null = end == 0 && self.null_of_every_column() == Some("");
-                return Ok((!is_null).then(|| quoted[..end].replace("\"\"", "\"").into()));
+                let text = &quoted[..end];
+                return Ok((!is_null)
+                    .then(|| if has_quotes { text.replace("\"\"", "\"").into() } else { text.into() }));
             }
-            end += 2;
+            (end, has_quotes) = (end + 2, true);
         }
+    }
+
+    /// Returns the index of the first delimiter or line break, or else the length of the text.
+    #[inline]
+    fn end_of_unquoted(&self, text: &str) -> usize {
+        let end = match u8::try_from(self.delimiter).ok().filter(u8::is_ascii) {
+            Some(delimiter) => {
+                text.bytes().position(|byte| byte == delimiter || matches!(byte, b'\r' | b'\n'))
+            }
+            None => text.find([self.delimiter, '\r', '\n']),
+        };
+        end.unwrap_or(text.len())
     }
 
     /// Reads a line that lacks at most `optional` values.
@@ -352,21 +370,6 @@ impl CsvFormat {
     }
 }
 
-/// Writes the values of a line with their names.
-fn object<'l, 't: 'l>(
-    values: impl IntoIterator<Item = (&'l String, &'l Option<Cow<'t, str>>)>,
-    out: &mut JsonWriter<'_>,
-) {
-    out.raw("{");
-    for (name, value) in values {
-        out.value(Value::Text(name));
-        out.raw(":");
-        out.value(value.as_deref().map_or(Value::Null, Value::Text));
-        out.raw(",");
-    }
-    out.close("}");
-}
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -374,14 +377,23 @@ mod tests {
 
     use super::*;
     use crate::decode::arena::RecordArena;
+    use crate::decode::json_writer::JsonWriter;
 
     fn read(text: &str, delimiter: &str) -> Result<serde_json::Value, String> {
+        read_with_optional(text, delimiter, 0)
+    }
+
+    fn read_with_optional(text: &str, delimiter: &str, optional: usize) -> Result<serde_json::Value, String> {
+        let csv = CsvFormat::new(vec!["id".into(), "note".into()], Some(delimiter))?;
         let arena = RecordArena::default();
-        let (csv, mut out) =
-            (CsvFormat::new(vec!["id".into(), "note".into()], Some(delimiter))?, JsonWriter::new(&arena));
-        csv.json(text, || false, false, false, 0, &mut out)
-            .map_err(|error| format!("{}: {error}", error.reason.code()))?;
-        Ok(serde_json::from_str(out.since(0).unwrap()).unwrap())
+        let builder = LineBuilder { names: &csv.fields, out: &mut JsonWriter::new(&arena) };
+        let decoded = csv.decode(text, || false, false, false, optional, builder);
+
+        let parse = |line| serde_json::from_str::<serde_json::Value>(arena.json(line)).unwrap();
+        Ok(match decoded.map_err(|error| format!("{}: {error}", error.reason.code()))? {
+            DecodedCsv::Line(line) => parse(Value::Object(line)),
+            DecodedCsv::Lines(lines) => lines.into_iter().map(parse).collect(),
+        })
     }
 
     #[test]
@@ -424,15 +436,8 @@ mod tests {
 
     #[test]
     fn an_optional_field_does_not_hide_a_wrong_delimiter() {
-        let csv = CsvFormat::new(vec!["id".into(), "note".into()], None).unwrap();
-        let arena = RecordArena::default();
-
         for (text, is_accepted) in [("1", true), ("1;a", false)] {
-            assert_eq!(
-                csv.json(text, || false, false, false, 1, &mut JsonWriter::new(&arena)).is_ok(),
-                is_accepted,
-                "{text:?}"
-            );
+            assert_eq!(read_with_optional(text, ",", 1).is_ok(), is_accepted, "{text:?}");
         }
     }
 

@@ -33,7 +33,8 @@ pub(crate) trait TypeDecoder: Send + Sync {
     /// names.
     fn json<'b>(&'b self, bytes: &'b [u8], out: &mut JsonWriter<'b>) -> Result<(), RecordError>;
 
-    /// Sets all `fields` of a struct, in the order of the schema.
+    /// Sets all `fields` of a struct, in the order of the schema. If `out` keeps objects, a field that is a
+    /// struct too can become a [`Value::Object`].
     ///
     /// Returns `None` if the bytes are invalid or unusual. The caller then uses [`TypeDecoder::json`].
     fn fields<'b>(

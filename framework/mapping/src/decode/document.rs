@@ -16,14 +16,16 @@ use oncesink_engine::schemas::FramedPayload;
 
 use super::arena::RecordArena;
 use super::connect::{EnvelopeReader, may_be_envelope};
+use super::csv::CsvNames;
 use super::error::RecordError;
 use super::json::{self, Members};
 use super::json_writer::JsonWriter;
 use super::object::{FieldValue, Object, ObjectReader};
 use super::registry::{RecordPart, RegistryDecoder};
 use super::schema::Schema;
+use super::typed_object::TypedObjectReader;
 use super::unsupported;
-use crate::value::Value;
+use crate::value::{TypedObject, Value};
 
 /// The JSON text of a value, together with its schema if it has one.
 #[derive(Clone, Copy, Debug)]
@@ -69,6 +71,7 @@ pub(super) struct DocumentContext<'b> {
     pub(super) arena: &'b RecordArena,
     /// Parses JSON objects, and reuses the buffers of dropped documents.
     pub(super) objects: RefCell<ObjectReader<'b>>,
+    typed_objects: RefCell<TypedObjectReader<'b>>,
 }
 
 /// The whole decoded key or value of a record.
@@ -76,14 +79,21 @@ pub(super) struct DocumentContext<'b> {
 /// It has two forms, JSON text and typed fields, and derives one from the other only on demand. A JSON record
 /// begins as text, whose syntax is checked when a field is first needed. A record of another format begins as
 /// typed fields, which are serialized only if something needs the whole value as JSON.
+///
+/// A top-level field can be a [`Value::Object`]. [`Document::object`], [`Document::value_at`] and
+/// [`FieldValue::below`] leave it as it is, whereas asking for its JSON prints it.
 pub(crate) struct Document<'b> {
     pub(crate) schema: Option<&'b Schema>,
     /// Whether the document was taken out of an envelope.
     pub(crate) is_payload: bool,
-    /// The JSON text. At least one of `json` and `object` is set.
+    /// Whether a top-level field is a [`Value::Object`].
+    pub(crate) has_typed_objects: bool,
+    /// The JSON text. Unless `lines` has the document, at least one of `json` and `object` is set.
     json: OnceCell<&'b str>,
     /// The typed top-level fields.
     object: OnceCell<Object<'b>>,
+    /// The typed elements, if the document is an array of CSV lines.
+    lines: &'b [Value<'b>],
     context: Rc<DocumentContext<'b>>,
 }
 
@@ -93,8 +103,10 @@ impl<'b> Document<'b> {
         Self {
             schema: node.schema,
             is_payload: false,
+            has_typed_objects: false,
             json: node.raw.into(),
             object: OnceCell::new(),
+            lines: &[],
             context: Rc::clone(context),
         }
     }
@@ -115,10 +127,30 @@ impl<'b> Document<'b> {
         Self {
             schema,
             is_payload: false,
+            has_typed_objects: false,
             json: OnceCell::new(),
             object: object.into(),
+            lines: &[],
             context: Rc::clone(context),
         }
+    }
+
+    #[inline]
+    pub(super) fn from_typed_object(typed: &TypedObject<'b>, context: &Rc<DocumentContext<'b>>) -> Self {
+        let object = context.typed_objects.borrow_mut().read(typed, None, &mut context.objects.borrow_mut());
+        Self::from_object(object, None, context)
+    }
+
+    /// Returns an array of typed objects and nulls.
+    pub(super) fn from_lines(lines: &[Value<'b>], context: &Rc<DocumentContext<'b>>) -> Self {
+        let mut array = Self::from_json(JsonNode { raw: "[]", schema: None }, context);
+        if !lines.is_empty() {
+            let kept = context.arena.blank_values(lines.len());
+            kept.copy_from_slice(lines);
+            array.lines = kept;
+            array.json.take();
+        }
+        array
     }
 
     /// Returns whether the JSON form begins with this character, without serializing the document.
@@ -126,8 +158,7 @@ impl<'b> Document<'b> {
     pub(crate) fn starts_with(&self, first: u8) -> bool {
         match self.json.get() {
             Some(json) => json.as_bytes().first() == Some(&first),
-            // Typed fields are always an object.
-            None => first == b'{',
+            None => first == if self.lines.is_empty() { b'{' } else { b'[' },
         }
     }
 
@@ -143,7 +174,16 @@ impl<'b> Document<'b> {
     /// Returns the whole document as JSON.
     #[inline]
     pub(crate) fn node(&self) -> JsonNode<'b> {
-        JsonNode { raw: self.json.get_or_init(|| self.serialize_fields()), schema: self.schema }
+        JsonNode { raw: self.json.get_or_init(|| self.serialize()), schema: self.schema }
+    }
+
+    fn serialize(&self) -> &'b str {
+        if self.lines.is_empty() {
+            return self.serialize_fields();
+        }
+
+        let lines = Vec::from_iter(self.lines.iter().map(|line| self.context.arena.json(*line)));
+        self.context.arena.keep(&format!("[{}]", lines.join(",")))
     }
 
     /// Writes the typed fields as a JSON object.
@@ -198,6 +238,12 @@ impl<'b> Document<'b> {
         Ok(self.object()?.get(name.as_ref()).and_then(|field| field.below(rest)))
     }
 
+    /// Like [`Document::value_at`], but prints a typed object, so that the value can fill a column.
+    #[inline]
+    pub(crate) fn printed_at(&self, path: &[impl AsRef<str>]) -> Result<Option<FieldValue<'b>>, RecordError> {
+        Ok(self.value_at(path)?.map(|field| FieldValue { value: field.value.printed(), ..field }))
+    }
+
     /// Like [`Document::value_at`], but returns JSON.
     #[inline]
     pub(crate) fn json_at(&self, path: &[impl AsRef<str>]) -> Result<Option<JsonNode<'b>>, RecordError> {
@@ -212,6 +258,9 @@ impl<'b> Document<'b> {
     /// Returns the elements of a document that is an array. [`DocumentDecoder::element`] makes a document of
     /// each.
     pub(crate) fn elements(&self) -> Result<Vec<FieldValue<'b>>, RecordError> {
+        if !self.lines.is_empty() {
+            return Ok(self.lines.iter().copied().map(FieldValue::without_schema).collect());
+        }
         Ok(self.node().elements()?.into_iter().map(FieldValue::from).collect())
     }
 
@@ -225,6 +274,28 @@ impl<'b> Document<'b> {
         match location {
             RowLocation::TopLevel => self.node(),
             RowLocation::Nested(row) => self.json_of(row),
+        }
+    }
+
+    /// Returns a copy of the fields of a row, none of which is a typed object. The caller should recycle it
+    /// with `reader`.
+    #[inline]
+    pub(crate) fn read_row(
+        &self,
+        location: RowLocation<'b>,
+        reader: &mut ObjectReader<'b>,
+    ) -> Result<Object<'b>, RecordError> {
+        match location {
+            RowLocation::Nested(FieldValue { value: Value::Object(typed), schema }) => {
+                Ok(self.context.typed_objects.borrow_mut().read(typed, schema, reader))
+            }
+            RowLocation::Nested(row) => reader.read(self.json_of(row)),
+            RowLocation::TopLevel => {
+                let fields = self.object()?;
+                let mut row = reader.blank(&fields.list);
+                row.values.iter_mut().zip(&fields.values).for_each(|(copy, value)| *copy = value.printed());
+                Ok(row)
+            }
         }
     }
 }
@@ -254,16 +325,29 @@ pub(crate) struct DocumentDecoder<'b> {
     envelopes: EnvelopeReader<'b>,
     /// Decodes framed keys and values.
     pub(super) registry: RegistryDecoder<'b>,
+    pub(super) csv_names: CsvNames<'b>,
 }
 
 impl<'b> DocumentDecoder<'b> {
     pub(crate) fn new(opens_envelopes: bool, arena: &'b RecordArena) -> Self {
         Self {
-            context: Rc::new(DocumentContext { arena, objects: RefCell::new(ObjectReader::new()) }),
+            context: Rc::new(DocumentContext {
+                arena,
+                objects: RefCell::new(ObjectReader::new()),
+                typed_objects: RefCell::default(),
+            }),
             opens_envelopes,
             envelopes: EnvelopeReader::default(),
             registry: RegistryDecoder::new(JsonWriter::new(arena)),
+            csv_names: CsvNames::default(),
         }
+    }
+
+    /// Says whether rows are nested in the values. The records in the top-level fields of Avro and Protobuf
+    /// then become typed objects. Any other mapping needs them as JSON, so they are written at once.
+    pub(crate) fn with_nested_rows(mut self, has_nested_rows: bool) -> Self {
+        self.registry.out.keeps_objects = has_nested_rows;
+        self
     }
 
     /// Wraps JSON text in a document, without parsing it yet.
@@ -274,6 +358,13 @@ impl<'b> DocumentDecoder<'b> {
 
     /// Returns one of the values into which a record was split. It can have an envelope of its own.
     pub(crate) fn element(&mut self, element: FieldValue<'b>) -> Result<Document<'b>, RecordError> {
+        // With one of these names first, even a line of CSV can be an envelope.
+        if let Value::Object(line) = element.value
+            && !line.names.first().is_some_and(|name| name == "schema" || name == "payload")
+        {
+            return Ok(Document::from_typed_object(line, &self.context));
+        }
+
         let raw = self.context.arena.json(element.value);
         let payload = self.open_envelope(raw.as_bytes())?;
         Ok(payload.unwrap_or_else(|| self.document(JsonNode { raw, schema: element.schema })))

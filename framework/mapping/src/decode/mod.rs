@@ -1,7 +1,7 @@
 //! Decodes the key and the value of a record into [`Value`](crate::value::Value)s, with their schemas.
 //!
 //! [`document::DocumentDecoder`] is the entry point. It recognizes the format, and calls the module for it. A
-//! decoder provides the top-level fields as typed values, and anything nested as JSON text.
+//! decoder provides the top-level fields as typed values, and most nested ones as JSON text.
 //!
 //! [`crate::typed`] gives the same values to custom sinks, as their own serde types.
 //!
@@ -9,7 +9,9 @@
 //! names of CSV fields, comes from the configuration.
 //!
 //! Nested values have the JSON that Kafka Connect would have written, so every option works with every
-//! format. A whole Avro or Protobuf record is printed only if something needs it as JSON.
+//! format. A whole Avro or Protobuf record is printed only if something needs it as JSON. So is a line of
+//! CSV, and a record in a top-level field if rows are nested: each is a
+//! [`TypedObject`](crate::value::TypedObject).
 
 pub(crate) mod arena;
 mod avro;
@@ -34,6 +36,7 @@ pub(crate) mod schema;
 pub(crate) mod schema_file;
 pub(crate) mod structured;
 pub(crate) mod text;
+mod typed_object;
 pub(crate) mod unsupported;
 
 pub(crate) use avro::BRANCH_FIELD;

@@ -136,7 +136,9 @@ impl<'b> RegistryDecoder<'b> {
         if let Some(list) = list.or_insert_with(|| FieldList::from_schema(schema).map(Rc::new)) {
             let mut object: Object<'b> = context.objects.borrow_mut().blank(list);
             if decoder.fields(bytes, &mut object.values, &mut self.out).is_some() {
-                return Ok(Document::from_object(object, Some(schema), context));
+                let mut document = Document::from_object(object, Some(schema), context);
+                document.has_typed_objects = self.out.has_objects();
+                return Ok(document);
             }
             context.objects.borrow_mut().recycle(object);
             self.out.clear();

@@ -2,7 +2,7 @@
 
 use oncesink_engine::Record;
 
-use super::csv::CsvFormat;
+use super::csv::{CsvFormat, DecodedCsv, LineBuilder};
 use super::document::{Document, DocumentDecoder, JsonNode};
 use super::error::RecordError;
 use super::json;
@@ -47,12 +47,11 @@ impl TextDecoder<'_> {
         decoder: &mut DocumentDecoder<'b>,
     ) -> Option<Result<Document<'b>, RecordError>> {
         let bytes = record.value()?;
-        let raw = match record.framed_value() {
-            _ if self.is_binary => Ok("\"\""),
-            Ok(None) => self.json(record, bytes, decoder),
-            _ => return decoder.decode_value_keeping_string(record),
-        };
-        Some(raw.map(|raw| decoder.document(JsonNode { raw, schema: None })))
+        match record.framed_value() {
+            _ if self.is_binary => Some(Ok(decoder.document(JsonNode { raw: "\"\"", schema: None }))),
+            Ok(None) => Some(self.decode_text(record, bytes, decoder)),
+            _ => decoder.decode_value_keeping_string(record),
+        }
     }
 
     /// Returns whether a value is neither JSON nor written with a schema, and this decoder can take it.
@@ -71,43 +70,40 @@ impl TextDecoder<'_> {
     /// Rejects a CSV header that was left for a `skip` mapping, and that no such mapping has matched.
     pub(crate) fn refuse_header(&self, line: &Document<'_>) -> Result<(), RecordError> {
         match self.format {
-            TextFormat::Csv(csv) if self.skips_by_value && line.schema.is_none() => {
-                csv.refuse_header(&line.members()?)
-            }
+            TextFormat::Csv(csv) if self.skips_by_value && line.schema.is_none() => csv.refuse_header(line),
             _ => Ok(()),
         }
     }
 
-    fn json<'b>(
+    fn decode_text<'b>(
         &self,
         record: &Record<'b>,
         bytes: &'b [u8],
         decoder: &mut DocumentDecoder<'b>,
-    ) -> Result<&'b str, RecordError> {
+    ) -> Result<Document<'b>, RecordError> {
         let text = json::utf8(bytes)
             .map_err(|error| error.with_suffix("; configure the producer to write UTF-8"))?;
-        let out = &mut decoder.registry.out;
+        let arena = decoder.context.arena;
+        let TextFormat::Csv(csv) = self.format else {
+            return Ok(decoder.document(JsonNode { raw: arena.json(Value::Text(text)), schema: None }));
+        };
 
         // Such a record means something even without data. It may be meant as a delete, or may carry the ID
         // of an event.
         let has_key_or_header = || record.key().is_some() || record.headers().iter().next().is_some();
-        match self.format {
-            TextFormat::Csv(csv) if csv.has_only_empty_lines(text) && has_key_or_header() => {
-                Err(RecordError::invalid_record(
-                    "the CSV is empty, but the record has a key or a header; to delete a row, send a tombstone",
-                ))
-            }
-            TextFormat::Csv(csv) => csv
-                .json(
-                    text,
-                    has_key_or_header,
-                    self.marks_blank_lines,
-                    self.skips_by_value,
-                    self.optional_values,
-                    out,
-                )
-                .and_then(|()| out.keep_since(0)),
-            TextFormat::Whole => Ok(out.arena.json(Value::Text(text))),
+        if csv.has_only_empty_lines(text) && has_key_or_header() {
+            return Err(RecordError::invalid_record(
+                "the CSV is empty, but the record has a key or a header; to delete a row, send a tombstone",
+            ));
         }
+
+        let builder = LineBuilder { names: decoder.csv_names.of(csv, arena), out: &mut decoder.registry.out };
+        let Self { marks_blank_lines, skips_by_value, optional_values, .. } = *self;
+        let decoded =
+            csv.decode(text, has_key_or_header, marks_blank_lines, skips_by_value, optional_values, builder)?;
+        Ok(match decoded {
+            DecodedCsv::Line(line) => Document::from_typed_object(line, &decoder.context),
+            DecodedCsv::Lines(lines) => Document::from_lines(&lines, &decoder.context),
+        })
     }
 }

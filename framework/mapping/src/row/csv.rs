@@ -3,9 +3,8 @@
 
 use super::RowBuilder;
 use crate::decode::csv::CsvFormat;
-use crate::decode::json;
 use crate::map::mapping::Mapping;
-use crate::value::{self, Value};
+use crate::value::Value;
 
 impl<'b> RowBuilder<'b> {
     /// Returns the format of the current row if it is a line of CSV. A record with a schema is not CSV.
@@ -22,14 +21,12 @@ impl<'b> RowBuilder<'b> {
         column: usize,
         value: Value<'b>,
     ) -> Value<'b> {
+        if value.is_null() {
+            return Value::Null;
+        }
+
         let (converter, arena) = (&mapping.converters[column], self.arena);
-        let text = match value.as_text() {
-            Some(text) => text.into(),
-            None => match value::text(arena.json(value)) {
-                Ok(text) => text,
-                Err(_) => return converter.convert_csv(value, arena),
-            },
-        };
+        let Ok(text) = arena.text(value) else { return converter.convert_csv(value, arena) };
         if csv.is_typed_null(&text) && !converter.holds_words() {
             return Value::Null;
         }
@@ -40,7 +37,7 @@ impl<'b> RowBuilder<'b> {
         }
 
         // If the column accepts a padded marker as a value, as it does `-1`, it must still be stored as one.
-        let cell = converter.convert_csv(json::parse_value(arena.keep(&json::string(unpadded))), arena);
+        let cell = converter.convert_csv(Value::Text(arena.keep(unpadded)), arena);
         let is_null = csv.is_padded_null(&text)
             && converter.encode(&*mapping.table, column, &cell, arena, &mut Vec::new()).is_err();
         if is_null { Value::Null } else { cell }

@@ -146,18 +146,17 @@ impl<'b> RowBuilder<'b> {
                 Some(mapping.raw_cell(column, whole.unwrap_or_else(|| value.node().raw.as_bytes()), arena)?)
             }
             (Some(value), _) if mapping.outer_keys.contains(&column) => {
-                let object = value.object()?;
-                mapping
-                    .member_for_key(column, object.names())?
-                    .and_then(|name| object.get(name))
-                    .map(convert_metadata)
+                match mapping.member_for_key(column, value.names()?)? {
+                    Some(name) => value.printed_at(&[name])?.map(convert_metadata),
+                    None => None,
+                }
             }
             (Some(value), Some(name))
                 if matches!(name, "before" | "after") || (step.is_at_top() && !name.starts_with("__")) =>
             {
-                self.unless_placeholder(value.value_at(path)?, mapping, column).map(convert)
+                self.unless_placeholder(value.printed_at(path)?, mapping, column).map(convert)
             }
-            (Some(value), _) => value.value_at(path)?.map(convert_metadata),
+            (Some(value), _) => value.printed_at(path)?.map(convert_metadata),
         })
     }
 

@@ -128,7 +128,7 @@ impl<'b> RowBuilder<'b> {
         match source {
             ColumnSource::Field(slot) => self.fields.values[*slot],
             ColumnSource::Below(slot, path) => self.fields.values[*slot]?.below(path),
-            ColumnSource::Value(path) => step.input.value?.value_at(path).ok()?,
+            ColumnSource::Value(path) => step.input.value?.printed_at(path).ok()?,
             _ => None,
         }
     }

@@ -41,16 +41,16 @@ impl<'b> RowBuilder<'b> {
         };
 
         let needs_completion = match location {
-            RowLocation::TopLevel => {
+            RowLocation::TopLevel if !value.has_typed_objects => {
                 let row = value.object()?;
                 self.fill_slots(mapping, row, value.schema)?;
                 needs_completion_from_schema(step, row, value.schema)
             }
-            RowLocation::Nested(_) => {
-                let node = value.row(location);
-                let row = self.nested_rows.read(node)?;
-                self.fill_slots(mapping, &row, node.schema)?;
-                let needs_completion = needs_completion_from_schema(step, &row, node.schema);
+            _ => {
+                let schema = if let RowLocation::Nested(row) = location { row.schema } else { value.schema };
+                let row = value.read_row(location, &mut self.nested_rows)?;
+                self.fill_slots(mapping, &row, schema)?;
+                let needs_completion = needs_completion_from_schema(step, &row, schema);
                 self.nested_rows.recycle(row);
                 needs_completion
             }

@@ -22,6 +22,8 @@ pub use integer::integer;
 pub(crate) mod iso;
 mod model;
 pub(crate) use model::{TimeKind, Value};
+mod object;
+pub(crate) use object::TypedObject;
 mod scaled;
 pub use scaled::ScaledDecimal;
 mod string;

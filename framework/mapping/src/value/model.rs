@@ -4,7 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::Serialize;
 
-use super::{ConversionError, EpochUnit, ValueInterpretation, unscaled};
+use super::{ConversionError, EpochUnit, TypedObject, ValueInterpretation, unscaled};
 use crate::value::non_finite::NonFinite;
 
 /// One value of a record. It borrows from the record, or from the arena that lives as long as the record.
@@ -24,6 +24,9 @@ pub(crate) enum Value<'v> {
     Text(&'v str),
     /// Binary data, whose JSON form is base64.
     Bytes(&'v [u8]),
+    /// An object that has not been printed. It is only found at the top level of a record's value. A row's
+    /// fields and a column's value are [printed](Value::printed) first, so no conversion sees it.
+    Object(&'v TypedObject<'v>),
     /// A JSON number of at most 18 digits, as its text, its unscaled value and its scale.
     Number(&'v str, i64, u8),
     /// A JSON string without escapes, including its quotes.
@@ -97,12 +100,21 @@ impl<'v> Value<'v> {
 
     #[inline]
     pub(crate) fn is_object(&self) -> bool {
-        matches!(self, Self::Json(json) if json.starts_with('{'))
+        match self {
+            Self::Json(json) => json.starts_with('{'),
+            other => matches!(other, Self::Object(_)),
+        }
     }
 
     #[inline]
     pub(crate) fn is_array(&self) -> bool {
         matches!(self, Self::Json(json) if json.starts_with('['))
+    }
+
+    /// Replaces a typed object with its JSON, and leaves any other value as it is.
+    #[inline]
+    pub(crate) fn printed(self) -> Self {
+        if let Self::Object(object) = self { Self::Json(object.json()) } else { self }
     }
 
     /// Returns the content of a string that needs no unescaping.
@@ -141,7 +153,7 @@ impl<'v> Value<'v> {
         }
     }
 
-    /// Returns the JSON form if it is available without printing.
+    /// Returns the JSON form if it needs no buffer. A typed object has its own, into which this prints it.
     #[inline]
     pub(crate) fn existing_json(&self) -> Option<&'v str> {
         match *self {
@@ -150,6 +162,7 @@ impl<'v> Value<'v> {
             Self::Number(json, ..) | Self::Quoted(json) | Self::Json(json) | Self::Formatted { json, .. } => {
                 Some(json)
             }
+            Self::Object(object) => Some(object.json()),
             _ => None,
         }
     }

@@ -5,6 +5,7 @@
 //! time, and they build a tree for each record.
 
 mod branches;
+mod fields;
 mod hints;
 mod parse;
 #[cfg(test)]
@@ -17,6 +18,7 @@ use std::sync::Arc;
 use oncesink_engine::schemas::RegisteredSchema;
 
 pub(crate) use self::branches::BRANCH_FIELD;
+use self::fields::RecordPlan;
 use self::walk::AvroToJson;
 use self::wire::{AvroReader, AvroScalar};
 use super::decoder::{CompiledSchema, TypeDecoder};
@@ -69,15 +71,16 @@ pub(super) fn compile(schema: &RegisteredSchema) -> Result<Box<dyn CompiledSchem
     branches::name_similar_branches(&mut nodes, top);
 
     let nodes: Arc<[AvroType]> = nodes.into();
+    let plans: Arc<[RecordPlan]> = nodes.iter().map(|of| RecordPlan::new(&nodes, of)).collect();
+    let decoder = |top: usize| AvroDecoder { nodes: Arc::clone(&nodes), plans: Arc::clone(&plans), top };
+
     Ok(Box::new(match &nodes[top].shape {
-        AvroLayout::Union(branches) => {
-            AvroSchema::Union(branches.iter().map(|top| AvroDecoder::new(&nodes, *top)).collect())
-        }
+        AvroLayout::Union(branches) => AvroSchema::Union(branches.iter().copied().map(decoder).collect()),
         // Only the serializers of registries omit the length.
         AvroLayout::Scalar(AvroScalar::Bytes) if schema.file().is_none() => {
             AvroSchema::Bytes(UnprefixedBytes(Arc::clone(&nodes[top].schema)))
         }
-        _ => AvroSchema::One(AvroDecoder::new(&nodes, top)),
+        _ => AvroSchema::One(decoder(top)),
     }))
 }
 
@@ -127,50 +130,14 @@ impl TypeDecoder for UnprefixedBytes {
 /// Decodes keys or values of one Avro type.
 struct AvroDecoder {
     nodes: Arc<[AvroType]>,
+    /// How to read the fields of each of those types.
+    plans: Arc<[RecordPlan]>,
     top: usize,
-    /// How to read each field, if the type is a record.
-    steps: Vec<FieldPlan>,
-}
-
-/// How to read one top-level field of an Avro record as a typed value.
-struct FieldPlan {
-    /// The index of the null branch, if the field is a union of null and one other type.
-    null: Option<i64>,
-    of: usize,
-    scalar: Option<AvroScalar>,
-}
-
-impl AvroDecoder {
-    fn new(nodes: &Arc<[AvroType]>, top: usize) -> Self {
-        let steps = match &nodes[top].shape {
-            AvroLayout::Record(fields) => {
-                fields.iter().map(|field| FieldPlan::new(nodes, field.of)).collect()
-            }
-            _ => Vec::new(),
-        };
-        Self { nodes: Arc::clone(nodes), top, steps }
-    }
 }
 
 impl AvroType {
     fn is_null(&self) -> bool {
         matches!(self.shape, AvroLayout::Scalar(AvroScalar::Null))
-    }
-}
-
-impl FieldPlan {
-    fn new(nodes: &[AvroType], of: usize) -> Self {
-        let (null, of) = match &nodes[of].shape {
-            AvroLayout::Union(branches) => match branches[..] {
-                [null, other] if nodes[null].is_null() => (Some(0), other),
-                [other, null] if nodes[null].is_null() => (Some(1), other),
-                _ => (None, of),
-            },
-            _ => (None, of),
-        };
-        let scalar =
-            if let AvroLayout::Scalar(scalar) = &nodes[of].shape { Some(scalar.clone()) } else { None };
-        Self { null, of, scalar }
     }
 }
 
@@ -189,19 +156,8 @@ impl TypeDecoder for AvroDecoder {
         fields: &mut [Value<'b>],
         out: &mut JsonWriter<'b>,
     ) -> Option<()> {
-        let (mut wire, mut walk) = (AvroReader(bytes), AvroToJson::new(&self.nodes, bytes, out));
-        for (step, field) in self.steps.iter().zip(fields) {
-            if let Some(null) = step.null
-                && wire.long().ok().filter(|branch| matches!(branch, 0 | 1))? == null
-            {
-                *field = Value::Null;
-                continue;
-            }
-            match &step.scalar {
-                Some(scalar) => wire.scalar(scalar, field).ok()?,
-                None => (*field, wire) = walk.field(step.of, wire)?,
-            }
-        }
+        let mut walk = AvroToJson::new(&self.nodes, bytes, out);
+        let wire = self.plans[self.top].read(&self.plans, 0, AvroReader(bytes), fields, &mut walk)?;
         wire.0.is_empty().then_some(())
     }
 }

@@ -21,7 +21,7 @@ const FREE_ITEMS: u64 = 256;
 pub(super) struct AvroToJson<'b, 'o> {
     nodes: &'b [AvroType],
     wire: AvroReader<'b>,
-    out: &'o mut JsonWriter<'b>,
+    pub(super) out: &'o mut JsonWriter<'b>,
     /// The size of the whole value in bytes.
     size: usize,
     items_left: u64,
@@ -85,11 +85,16 @@ impl<'b, 'o> AvroToJson<'b, 'o> {
         })
     }
 
-    /// Returns one field of the outermost record as JSON, and the bytes after it.
+    /// Returns a field that is nested in `depth` records as JSON, and the bytes after it.
     #[inline(never)]
-    pub(super) fn field(&mut self, of: usize, wire: AvroReader<'b>) -> Option<(Value<'b>, AvroReader<'b>)> {
+    pub(super) fn field(
+        &mut self,
+        of: usize,
+        depth: usize,
+        wire: AvroReader<'b>,
+    ) -> Option<(Value<'b>, AvroReader<'b>)> {
         let start = self.out.len();
-        (self.wire, self.depth) = (wire, 1);
+        (self.wire, self.depth) = (wire, depth);
         self.value(of).ok()?;
         Some((json::parse_value(self.out.keep_since(start).ok()?), self.wire))
     }

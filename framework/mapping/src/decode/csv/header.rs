@@ -9,14 +9,13 @@ use oncesink_engine::Reason;
 use oncesink_engine::internal::{Decision, names};
 
 use super::{CsvFormat, CsvHeaderPolicy, CsvLine};
+use crate::decode::document::Document;
 use crate::decode::error::RecordError;
-use crate::decode::json::Members;
-use crate::value;
 
 pub(super) const IS_HEADER: &str = "is a header; to skip it, set header = \"skip\"";
 
 /// The name of a field, and its value in a line.
-type NamedValue<'l, 't> = (&'l String, &'l Option<Cow<'t, str>>);
+pub(super) type NamedValue<'l, 't> = (&'l String, &'l Option<Cow<'t, str>>);
 
 /// For each value of a header, the position of its name in `fields`.
 pub(super) struct FieldOrder(Vec<usize>);
@@ -42,10 +41,10 @@ impl CsvFormat {
         Some(FieldOrder(order))
     }
 
-    /// Rejects the object of a line if that line is a header.
-    pub(in crate::decode) fn refuse_header(&self, object: &Members<'_>) -> Result<(), RecordError> {
-        let line: CsvLine<'_> = object.iter().map(|(_, raw)| value::text(raw).ok()).collect();
-        match self.header_order(&line) {
+    /// Rejects a decoded line if it is a header.
+    pub(in crate::decode) fn refuse_header(&self, line: &Document<'_>) -> Result<(), RecordError> {
+        let texts = line.object()?.values.iter().map(|value| line.arena().text(*value).ok());
+        match self.header_order(&texts.collect()) {
             Some(_) => Err(RecordError::invalid_record(format_args!("a row of the CSV {IS_HEADER}"))),
             None => Ok(()),
         }

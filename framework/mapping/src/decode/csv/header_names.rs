@@ -11,7 +11,7 @@ use oncesink_engine::{Reason, Record};
 use super::{CsvFormat, CsvHeaderPolicy};
 use crate::decode::document::Document;
 use crate::decode::error::RecordError;
-use crate::decode::json;
+use crate::decode::{json, scan};
 
 const ADVICE: &str = "a CSV line may be a header, because at least half of its values are names in fields. If so, put \
     its names into fields in its order, set header = \"skip\", and map the new names in columns. Only if it has the \
@@ -21,6 +21,8 @@ const ADVICE: &str = "a CSV line may be a header, because at least half of its v
 pub(crate) struct HeaderNames<'t> {
     format: &'t CsvFormat,
     sorted: Vec<&'t str>,
+    /// The [`initial`] of each name, which rules out numbers and times without a search.
+    initials: u128,
 }
 
 impl<'t> HeaderNames<'t> {
@@ -28,7 +30,8 @@ impl<'t> HeaderNames<'t> {
     pub(crate) fn new(format: &'t CsvFormat) -> Option<Self> {
         let mut sorted = Vec::from_iter(format.fields.iter().map(String::as_str));
         sorted.sort_unstable_by(|one, other| compare(one, other));
-        (format.header != CsvHeaderPolicy::None).then_some(Self { format, sorted })
+        let initials = sorted.iter().fold(0, |all, name| all | initial(name));
+        (format.header != CsvHeaderPolicy::None).then_some(Self { format, sorted, initials })
     }
 
     /// Returns whether a decoded line may be a header. `nth` is its position, if its record has several
@@ -40,7 +43,7 @@ impl<'t> HeaderNames<'t> {
 
         let (mut first_name, mut has_several_names, mut others) = (None, false, 0);
         for (_, field) in object.fields() {
-            match field.value.as_text().and_then(|text| self.position(text.trim())) {
+            match field.value.as_text().and_then(|text| self.position(text)) {
                 Some(name) => has_several_names |= *first_name.get_or_insert(name) != name,
                 None if 2 * (others + 1) > length => return false,
                 None => others += 1,
@@ -55,8 +58,8 @@ impl<'t> HeaderNames<'t> {
     #[cold]
     pub(crate) fn has_misplaced_name(&self, line: &Document<'_>) -> bool {
         line.object().into_iter().flat_map(|object| object.fields()).any(|(name, field)| {
-            let text = field.value.as_text().unwrap_or_default().trim();
-            self.position(text).is_some() && !name.eq_ignore_ascii_case(text)
+            let text = field.value.as_text().unwrap_or_default();
+            self.position(text).is_some() && !name.eq_ignore_ascii_case(text.trim())
         })
     }
 
@@ -78,8 +81,14 @@ impl<'t> HeaderNames<'t> {
         self.format.count_blank_lines(text.strip_prefix('\u{feff}').unwrap_or(text))
     }
 
-    fn position(&self, text: &str) -> Option<usize> {
-        self.sorted.binary_search_by(|name| compare(name, text)).ok()
+    /// Finds a value among the names. One with a quote, a backslash or a control character counts as data.
+    #[inline]
+    fn position(&self, value: &str) -> Option<usize> {
+        let text = value.trim();
+        if self.initials & initial(text) == 0 {
+            return None;
+        }
+        self.sorted.binary_search_by(|name| compare(name, text)).ok().filter(|_| !scan::needs_escapes(value))
     }
 
     /// Returns whether a line begins its partition, or a record with several lines.
@@ -92,6 +101,11 @@ impl<'t> HeaderNames<'t> {
         let follows_header = format.line(&mut rest).is_ok_and(|first| format.header_order(&first).is_some());
         !follows_header && nth.map_or(record.offset() == 0, |nth| nth == blank_lines)
     }
+}
+
+/// Returns a bit for the first byte of a text, without regard to case.
+fn initial(text: &str) -> u128 {
+    1 << text.bytes().next().map_or(0, |byte| byte.to_ascii_lowercase() % 128)
 }
 
 /// Orders texts without regard to case. The lengths come first, which decides most comparisons at once.

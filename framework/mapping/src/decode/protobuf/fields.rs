@@ -1,19 +1,23 @@
-//! Reads the top-level fields of a Protobuf message as typed values, in one pass.
+//! Reads the fields of a Protobuf message as typed values, in one pass.
 //!
 //! This does not allocate for a record of scalars and well-known types. It gives up on what no serializer
-//! writes, such as two fields of one oneof, and the record is then decoded as JSON.
+//! writes, such as two fields of one oneof, and the message is then decoded as JSON.
 
-use super::message::{FieldId, FieldOccurrence, FieldPresence, FieldType, JsonForm, MessageType};
+use super::message::{
+    FieldId, FieldOccurrence, FieldPresence, FieldType, JsonForm, MessageField, MessageType,
+};
 use super::walk::{ProtobufToJson, take};
 use super::wire::ProtobufReader;
 use crate::decode::json;
 use crate::decode::json_writer::JsonWriter;
 use crate::value::Value;
 
+/// Sets the values of a message that is nested in `depth` others.
 #[inline]
 pub(super) fn read<'b>(
     messages: &'b [MessageType],
     message: &'b MessageType,
+    depth: usize,
     bytes: &'b [u8],
     values: &mut [Value<'b>],
     out: &mut JsonWriter<'b>,
@@ -46,14 +50,15 @@ pub(super) fn read<'b>(
     }
 
     compound.sort_by_key(|item| item.id);
-    complete(messages, message, &compound, values, out)
+    complete(messages, message, depth, &compound, values, out)
 }
 
-/// Sets the fields that the bytes leave out, and those whose values are JSON.
+/// Sets the fields that the bytes leave out, and those whose values are JSON or typed objects.
 #[inline]
 fn complete<'b>(
     messages: &'b [MessageType],
     message: &'b MessageType,
+    depth: usize,
     mut compound: &[FieldOccurrence<'b>],
     values: &mut [Value<'b>],
     out: &mut JsonWriter<'b>,
@@ -66,10 +71,40 @@ fn complete<'b>(
                 *value = field.zero()
             }
             (_, items) => {
-                ProtobufToJson::new(messages, out, 1).field(field, items).ok()?;
+                if depth == 0
+                    && out.keeps_objects
+                    && let Some(object) = read_object(messages, field, items, out)
+                {
+                    *value = object;
+                    continue;
+                }
+
+                // An attempt to read an object may have left some text.
+                out.truncate(start);
+                ProtobufToJson::new(messages, out, depth + 1).field(field, items).ok()?;
                 *value = json::parse_value(out.keep_since(start).ok()?);
             }
         }
     }
     Some(())
+}
+
+/// Returns a top-level field as a typed object, if it is a plain message that occurs once.
+#[inline(never)]
+fn read_object<'b>(
+    messages: &'b [MessageType],
+    field: &MessageField,
+    items: &[FieldOccurrence<'b>],
+    out: &mut JsonWriter<'b>,
+) -> Option<Value<'b>> {
+    let (FieldPresence::Optional | FieldPresence::Required, FieldType::Message(of), [item], Some(_)) =
+        (field.count, &field.of, items, field.schema.fields())
+    else {
+        return None;
+    };
+
+    let message = &messages[*of];
+    let (start, values) = (out.len(), out.arena.blank_values(message.names.len()));
+    read(messages, message, 1, item.bytes(), values, out)?;
+    out.object(start, &message.names, values).ok().map(Value::Object)
 }

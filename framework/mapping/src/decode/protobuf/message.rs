@@ -15,6 +15,8 @@ use crate::value::Value;
 pub(super) struct MessageType {
     /// The fields in the order of their declaration.
     pub(super) fields: Vec<MessageField>,
+    /// Their names, for the typed objects of this message.
+    pub(super) names: Vec<String>,
     /// The field numbers in ascending order, each with the index of its field.
     pub(super) numbers: Vec<(u32, usize)>,
     pub(super) shape: JsonForm,

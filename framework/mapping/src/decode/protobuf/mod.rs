@@ -116,7 +116,7 @@ impl TypeDecoder for MessageDecoder {
         fields: &mut [Value<'b>],
         out: &mut JsonWriter<'b>,
     ) -> Option<()> {
-        fields::read(&self.messages, &self.messages[self.top], bytes, fields, out)
+        fields::read(&self.messages, &self.messages[self.top], 0, bytes, fields, out)
     }
 }
 

@@ -56,11 +56,12 @@ impl MessageTypeBuilder<'_> {
         self.open.pop();
         let mut numbers: Vec<_> = fields.iter().map(|field| field.number).zip(0..).collect();
         numbers.sort_unstable();
+        let names = fields.iter().map(|field| field.name.clone()).collect();
         let shape = self.shapes[place];
         let is_message = !matches!(shape, JsonForm::Known(_));
         let schema = schema(declared, shape, &fields).named(Some(declared.full_name()));
         let schema = Arc::new(Schema { is_message, ..schema });
-        self.made[place] = Some((MessageType { fields, numbers, shape, schema }, height));
+        self.made[place] = Some((MessageType { fields, names, numbers, shape, schema }, height));
     }
 
     fn field(&mut self, declared: &FieldDescriptor, height: &mut usize) -> MessageField {
