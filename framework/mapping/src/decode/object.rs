@@ -37,6 +37,7 @@ impl<'b> FieldValue<'b> {
         match self.value {
             _ if path.is_empty() => Some(self),
             Value::Json(raw) => JsonNode { raw, schema: self.schema }.below(path).map(Self::from),
+            Value::Object(object) => super::typed_object::below(object, self.schema, path),
             _ => None,
         }
     }

@@ -86,10 +86,14 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
             has_rows_at_root || mapping.stores_arrays_whole()
         };
 
+        let has_nested_rows =
+            topic.mappings().any(|mapping| mapping.section.is_debezium || !mapping.is_parent());
+
         Self {
             topic,
             arena,
-            value_decoder: DocumentDecoder::new(topic.unwraps_values(), arena),
+            value_decoder: DocumentDecoder::new(topic.unwraps_values(), arena)
+                .with_nested_rows(has_nested_rows),
             configured_text_decoder: topic.configured_text_decoder(&topic.configured),
             fallback_decoder: topic.fallback_decoder(),
             key_decoder: reads_key.then(|| DocumentDecoder::new(topic.unwraps_keys(), arena)),
