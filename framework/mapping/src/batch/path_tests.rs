@@ -10,10 +10,12 @@ use proptest::sample::select;
 use serde_json::{Value, json};
 
 use crate::batch::encode::SinkMappings;
+use crate::decode::arena::RecordArena;
 use crate::map::mapping::Mapping;
+use crate::row::records::RecordReader;
 use crate::table::column::{AcceptedValueKind, Cell, Column, Table};
 use crate::table::typed::TypedValue;
-use crate::value::{ColumnReadOptions, ConversionError};
+use crate::value::{self, ColumnReadOptions, ConversionError};
 
 #[derive(Debug)]
 struct EchoTable {
@@ -167,6 +169,49 @@ fn sections() -> Vec<Value> {
         json!({"mode": "update", "key": ["id"], "delete": "tombstone"}),
         json!({"mode": "upsert", "key": ["id"], "key_from": "value", "delete": "none"}),
     ]
+}
+
+#[test]
+fn no_part_of_a_change_event_in_avro_is_printed() {
+    let record = |name: &str, fields: &[(&str, Value)]| {
+        let fields = Vec::from_iter(fields.iter().map(|(name, of)| json!({"name": name, "type": of})));
+        json!({"type": "record", "name": name, "fields": fields})
+    };
+    let row = record("Row", &[("id", json!("int")), ("a", json!("int"))]);
+    let source = record("Source", &[("connector", json!("string")), ("lsn", json!("long"))]);
+    let parts = [("before", json!(["null", row])), ("after", json!(["null", "Row"])), ("source", source)];
+    let event = record("Envelope", &[&parts[..], &[("op", json!("string"))]].concat());
+    let schema = RegisteredSchema::new(Language::Avro, event.to_string(), vec![]);
+    let schemas = Schemas::fixed([(SchemaId::Number(1), schema)]);
+
+    let update = avro(1, b"\x02\x02\x04\x02\x02\x06\x0aother\x08\x02u");
+    let delete = avro(1, b"\x02\x02\x06\x00\x0aother\x0a\x02d");
+    let records = [update, delete].map(|value| (Some(br#"{"id":1}"#.to_vec()), value));
+
+    for section in [
+        json!({"format": "debezium", "key": ["id"]}),
+        json!({"format": "debezium", "mode": "insert"}),
+        json!({"format": "debezium", "key": ["id"], "when": {"value.source.connector": "other"},
+            "columns": {"b": "value.source.lsn"}}),
+    ] {
+        let (_, mappings, batch) = mappings_and_batch(&section, &records, &[]);
+        schemas.serve(batch.parts());
+        let arena = RecordArena::default();
+        let mut reader = RecordReader::new(mappings.topic("t").unwrap(), &arena);
+
+        let mut objects = Vec::new();
+        for record in batch.records() {
+            let outcome = reader.read(&record, |step, _| {
+                let values = &step.input.value.unwrap().object().unwrap().values;
+                objects.extend(values.iter().copied().filter(value::Value::is_object));
+                Ok(())
+            });
+            outcome.unwrap();
+        }
+
+        let is_unprinted = |object| matches!(object, value::Value::Object(typed) if !typed.is_printed());
+        assert_eq!(Vec::from_iter(objects.into_iter().map(is_unprinted)), [true; 5], "{section}");
+    }
 }
 
 fn sent() -> impl Strategy<Value = KeyAndValue> {

@@ -18,6 +18,7 @@ mod ddl;
 mod generated;
 mod mutate;
 mod payloads;
+mod printed;
 mod transcript;
 mod types;
 

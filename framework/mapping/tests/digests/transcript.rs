@@ -75,6 +75,21 @@ impl<'t> TestSink<'t> {
         replay(self.topic, self.schemas, records, encode, out);
     }
 
+    /// Returns the outcome of writing these records, with the messages but without the records' bytes.
+    pub(crate) fn outcome_with_messages(&self, records: &[TestRecord]) -> Vec<String> {
+        let mut out = String::new();
+        self.encode(records, &mut out);
+        let mut lines =
+            Vec::from_iter(out.lines().skip_while(|line| line.starts_with("record ")).map(str::to_owned));
+
+        let batch = batch(self.topic, self.schemas, (0..).zip(records));
+        let encode = |keys| self.connector.encode(keys, &self.tables, self.topic, &batch);
+        if let Some(Ok(Err(SinkError::Bad(bad)))) = self.keys.as_ref().map(encode) {
+            lines.extend(bad.into_iter().map(|bad| format!("{}: {}", bad.offset, bad.message)));
+        }
+        lines
+    }
+
     /// Appends what `oncesink test` and `oncesink preview --ddl` show for these records.
     pub(crate) fn inspect(&self, records: &[TestRecord], out: &mut String) {
         let Some(keys) = &self.keys else { return };

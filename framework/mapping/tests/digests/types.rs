@@ -10,7 +10,7 @@ use crate::transcript::{CONNECTORS, TestRecord, TestSink};
 use crate::{Transcripts, repository, rounds};
 
 /// Returns the column types that are tried at random.
-fn column_types(dialect: &str) -> Vec<&'static str> {
+pub(crate) fn column_types(dialect: &str) -> Vec<&'static str> {
     let types = match dialect {
         "postgres" => {
             "bigint;integer;numeric;numeric(12,2);real;float8;boolean;text;varchar(3);bytea;jsonb;uuid;date;\
@@ -27,7 +27,7 @@ fn column_types(dialect: &str) -> Vec<&'static str> {
 }
 
 /// Adds random options that change how the column `v` is converted.
-fn with_random_options(mut section: Value, random: &mut Random) -> Value {
+pub(crate) fn with_random_options(mut section: Value, random: &mut Random) -> Value {
     let conversions = "epoch-ms epoch-us epoch-days date time number unsigned decimal:2 base64 hex json-text";
     match random.below(8) {
         0 | 1 => section["times"] = json!(random.pick(&["epoch-s", "epoch-ms", "epoch-us", "epoch-ns"])),
@@ -122,7 +122,7 @@ pub(crate) fn debezium() -> Transcripts {
     transcripts
 }
 
-fn avro_long(number: i64) -> Vec<u8> {
+pub(crate) fn avro_long(number: i64) -> Vec<u8> {
     let (mut rest, mut bytes) = ((number << 1 ^ number >> 63).cast_unsigned(), Vec::new());
     while rest >= 0x80 {
         bytes.push(rest as u8 | 0x80);
@@ -131,12 +131,12 @@ fn avro_long(number: i64) -> Vec<u8> {
     [bytes, vec![rest as u8]].concat()
 }
 
-fn avro_bytes(bytes: &[u8]) -> Vec<u8> {
+pub(crate) fn avro_bytes(bytes: &[u8]) -> Vec<u8> {
     [&avro_long(bytes.len() as i64), bytes].concat()
 }
 
 /// Returns Avro types by name, each with encoded values at the edges of column types.
-fn avro_types() -> Vec<(String, Value, Vec<Vec<u8>>)> {
+pub(crate) fn avro_types() -> Vec<(String, Value, Vec<Vec<u8>>)> {
     let numbers = [0, 1, -1, 1900, 20_787, 86_400_000, -2_147_472_692, 1_796_026_500_123_456, i64::MAX];
     let longs = Vec::from(numbers.map(avro_long));
     let floats = [0.0, -0.0, 0.1, 1e-45, 33_554_450.0, 7.038_531e-26, f64::MAX, f64::NAN, f64::NEG_INFINITY];
