@@ -132,3 +132,14 @@ pub(crate) fn event_schemas() -> [Value; 2] {
         json!({ "type": "struct", "name": "shop.public.orders.Envelope", "fields": fields }),
     ]
 }
+
+/// Encodes a number as Avro and Protobuf do, with seven bits in each byte.
+pub(crate) fn varint(mut rest: u64) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    while rest >= 0x80 {
+        bytes.push(rest as u8 | 0x80);
+        rest >>= 7;
+    }
+    bytes.push(rest as u8);
+    bytes
+}

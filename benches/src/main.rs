@@ -32,6 +32,7 @@ mod shapes;
 mod tables;
 mod timed;
 mod transaction;
+mod wide;
 
 use std::path::PathBuf;
 
@@ -220,6 +221,10 @@ async fn measure(options: &Options) -> Vec<Figure> {
     }
     for shape in shapes::ALL.iter().filter(|shape| options.wants(shape.name)) {
         figures.push(shape.measure(kafka().await, &postgres, rows, options.rounds()).await);
+    }
+    for wide in wide::ALL.iter().filter(|wide| options.wants(wide.name)) {
+        // An event with its schema has about 8 kB.
+        figures.push(wide.measure(kafka().await, &postgres, rows / 2, options.rounds()).await);
     }
     for tables in tables::ALL.iter().filter(|tables| options.wants(tables.name)) {
         figures.push(tables.measure(kafka().await, &postgres, rows, options.rounds()).await);

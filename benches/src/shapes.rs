@@ -100,7 +100,6 @@ fn nested(n: u64) -> (Option<String>, String) {
 }
 
 impl ShapeBenchmark {
-    /// Runs the two workloads in turns. Each round gives one ratio, after a first round that warms up.
     pub(crate) async fn measure(
         &self,
         kafka: &Kafka,
@@ -109,50 +108,86 @@ impl ShapeBenchmark {
         rounds: usize,
     ) -> Figure {
         eprintln!("{}: {rows} records in {} partitions ...", self.name, FLAT.partitions);
-        let mut turns = Vec::new();
-        for workload in &self.workloads {
-            let topic = kafka.topic("bench_shapes", FLAT.partitions).await;
-            kafka.fill_with_keys(&topic, FLAT.partitions, rows, workload.record).await;
-            turns.push((workload, topic, Vec::new()));
-        }
+        let [measured, baseline] = &self.workloads;
+        let sinks = [measured.sink(kafka, rows).await, baseline.sink(kafka, rows).await];
 
-        for round in 0..=rounds {
-            for (workload, topic, runs) in &mut turns {
-                let run = workload.run(kafka, postgres, topic, rows).await;
-                runs.extend((round > 0).then_some(run));
-            }
-        }
-
-        let (measured, baseline) = (&turns[0].2, &turns[1].2);
-        Figure {
-            name: self.name,
-            against: self.against,
-            ratios: measured.iter().zip(baseline).map(|(one, other)| one.cpu / other.cpu).collect(),
-            target: self.target,
-            base: false,
-            note: format!("{}; baseline {}", summarize(measured), summarize(baseline)),
-        }
+        let (ratios, note) = compare(&sinks, kafka, postgres, rows, rounds).await;
+        Figure { name: self.name, against: self.against, ratios, target: self.target, base: false, note }
     }
 }
 
 impl Workload {
-    async fn run(&self, kafka: &Kafka, postgres: &Postgres, topic: &str, rows: u64) -> Run {
+    /// Fills a new topic, and returns the sink for it.
+    async fn sink(&self, kafka: &Kafka, rows: u64) -> OrderSink {
+        let topic = kafka.topic("bench_shapes", FLAT.partitions).await;
+        kafka.fill_with_keys(&topic, FLAT.partitions, rows, self.record).await;
+
+        let (columns, options) = (FLAT.columns.to_owned(), self.options.to_owned());
+        OrderSink { topic, columns, has_primary_key: self.has_primary_key, options, registry: None }
+    }
+}
+
+/// A sink that writes a topic of orders into a new table.
+pub(crate) struct OrderSink {
+    pub(crate) topic: String,
+    /// The definitions of the columns, which include `order_id` and `status`.
+    pub(crate) columns: String,
+    pub(crate) has_primary_key: bool,
+    /// The options of the table mapping, in TOML.
+    pub(crate) options: String,
+    /// The URL of the schema registry, if the records need one.
+    pub(crate) registry: Option<&'static str>,
+}
+
+/// Runs two sinks in turns, and checks that they write the same rows. Returns the ratio of their CPU times
+/// for each round after one that warms up, and a note about the runs.
+pub(crate) async fn compare(
+    sinks: &[OrderSink; 2],
+    kafka: &Kafka,
+    postgres: &Postgres,
+    rows: u64,
+    rounds: usize,
+) -> (Vec<f64>, String) {
+    let (mut runs, mut first) = ([Vec::new(), Vec::new()], None);
+    for round in 0..=rounds {
+        for (sink, runs) in sinks.iter().zip(&mut runs) {
+            let (run, digest) = sink.run(kafka, postgres, rows).await;
+            assert_eq!(*first.get_or_insert(digest), digest, "the two sinks write different rows");
+            runs.extend((round > 0).then_some(run));
+        }
+    }
+
+    let [measured, baseline] = runs;
+    let ratios = measured.iter().zip(&baseline).map(|(one, other)| one.cpu / other.cpu).collect();
+    (ratios, format!("{}; baseline {}", summarize(&measured), summarize(&baseline)))
+}
+
+impl OrderSink {
+    /// Runs the command, and returns its measurements and a digest of the rows.
+    async fn run(&self, kafka: &Kafka, postgres: &Postgres, rows: u64) -> (Run, i64) {
         let url = postgres.schema("bench").await.url().to_owned();
         let database = Database::connect(&url).await;
         let key = if self.has_primary_key { ", PRIMARY KEY (order_id)" } else { "" };
-        database.execute(&format!("CREATE TABLE orders ({}{key})", FLAT.columns)).await;
+        database.execute(&format!("CREATE TABLE orders ({}{key})", self.columns)).await;
+
+        let registry = self.registry.map(|url| format!("[schema_registry]\nurl = {url:?}\n"));
         let config = format!(
-            "[kafka]\nbrokers = {:?}\n[http]\nlisten = \"127.0.0.1:0\"\n[sinks.orders]\ntopics = [{topic:?}]\n\
+            "[kafka]\nbrokers = {:?}\n{}[http]\nlisten = \"127.0.0.1:0\"\n[sinks.orders]\ntopics = [{:?}]\n\
              group = {:?}\nwriters = 1\ntarget = {{ kind = \"postgres\", url = {url:?} }}\n\
              [sinks.orders.table]\ntable = \"orders\"\n{}\n",
             kafka.bootstrap(),
+            registry.unwrap_or_default(),
+            self.topic,
             unique("bench"),
             self.options
         );
 
         let stored = async || database.integers("SELECT last_offset FROM kafka_offsets").await.iter().sum();
         let run = timed::run(&config, rows, stored).await;
+
         assert_eq!(database.integers("SELECT count(status) FROM orders").await, [rows.cast_signed()]);
-        run
+        let digest = database.integers("SELECT sum(hashtext(orders::text)) FROM orders").await[0];
+        database.execute("DROP TABLE orders").await;
+        (run, digest)
     }
 }

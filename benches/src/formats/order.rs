@@ -1,5 +1,7 @@
 //! The same orders of ten fields in JSON, Avro and Protobuf.
 
+use crate::data::varint;
+
 pub(super) const COLUMNS: &str = "order_id text, customer_id bigint, quantity integer, amount numeric(12,2), currency text, status text, \
     paid boolean, weight double precision, created_at timestamptz, note text";
 
@@ -116,14 +118,4 @@ impl Order {
         ]
         .concat()
     }
-}
-
-fn varint(mut rest: u64) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    while rest >= 0x80 {
-        bytes.push(rest as u8 | 0x80);
-        rest >>= 7;
-    }
-    bytes.push(rest as u8);
-    bytes
 }
