@@ -435,6 +435,19 @@ mod tests {
     }
 
     #[test]
+    fn lines_that_would_expand_to_too_much_json_are_rejected() {
+        let csv = CsvFormat::new(vec!["n".repeat(1000)], None).unwrap();
+        let arena = RecordArena::default();
+
+        for (count, is_accepted) in [(8, true), (9, false)] {
+            let text = "1\n".repeat(count);
+            let builder = LineBuilder { names: &csv.fields, out: &mut JsonWriter::new(&arena) };
+            let decoded = csv.decode(&text, || false, false, false, 0, builder);
+            assert_eq!(decoded.is_ok(), is_accepted, "{count} lines");
+        }
+    }
+
+    #[test]
     fn an_optional_field_does_not_hide_a_wrong_delimiter() {
         for (text, is_accepted) in [("1", true), ("1;a", false)] {
             assert_eq!(read_with_optional(text, ",", 1).is_ok(), is_accepted, "{text:?}");

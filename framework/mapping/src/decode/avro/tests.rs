@@ -250,3 +250,25 @@ fn comments_in_a_schema_are_ignored() {
                 \"fields\": [/* The key. */ {\"name\": \"id\", \"type\": \"int\"}]}";
     assert_eq!(decode(&RegisteredSchema::new(Language::Avro, text, vec![]), "0e").unwrap().0, r#"{"id":7}"#);
 }
+
+#[test]
+fn typed_objects_count_towards_the_size_limit_exactly_as_their_json_does() {
+    let names = Vec::from_iter((0..50).map(|nth| format!("f{nth}")));
+    let nulls = record("Nulls", &Vec::from_iter(names.iter().map(|name| (name.as_str(), json!("null")))));
+    let schema = registered(&record("Top", &[("a", nulls), ("b", json!("Nulls"))]), vec![]);
+    let compiled = compile(&schema).unwrap();
+    let (decoder, bytes) = compiled.select(&[0; 0], None).unwrap();
+
+    // Some text comes first, so that the objects reach the limit at one of these sizes.
+    let fits = |keeps_objects, size| {
+        let arena = RecordArena::default();
+        let mut out = JsonWriter::new(&arena);
+        out.keeps_objects = keeps_objects;
+        out.begin(0, 0);
+        out.raw(&" ".repeat(size));
+        decoder.fields(bytes, &mut [Value::Null; 2], &mut out).is_some()
+    };
+    let sizes = Vec::from_iter(0..2048);
+    let [typed, printed] = [true, false].map(|keeps| sizes.partition_point(|size| fits(keeps, *size)));
+    assert!(typed == printed && (1..2048).contains(&typed), "{typed} and {printed}");
+}
