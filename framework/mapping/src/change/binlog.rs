@@ -58,7 +58,7 @@ pub(crate) fn read<'b>(value: &Document<'b>) -> Option<Change<'b>> {
         _ => Op::Unknown,
     };
 
-    let row = value.field(ROWS).ok()?.filter(|rows| rows.raw != "null").map(RowLocation::Nested);
+    let row = object.get(ROWS).filter(|rows| !rows.value.is_null()).map(RowLocation::Nested);
     let notation = if BinlogTool::of(value).is_some() { &BINLOG } else { &OWN_EVENT };
     Some(Change { op, row, notation })
 }

@@ -57,14 +57,15 @@ pub(super) fn is_audit_row(object: &Object<'_>, is_column: &dyn Fn(&str) -> bool
 
 pub(super) fn read<'b>(value: &Document<'b>) -> Result<Change<'b>, RecordError> {
     let op = parse_op(value.field("op")?.map_or("", |op| op.raw))?;
-    let row_in = |field| Ok::<_, RecordError>(value.field(field)?.filter(|row| row.raw != "null"));
+    let object = value.object()?;
+    let row_in = |field| object.get(field).filter(|row| !row.value.is_null());
 
     let row = match op {
         Op::Truncate | Op::Other => None,
-        Op::Delete => row_in("before")?,
-        _ => match row_in("after")? {
-            Some(after) if after.raw.starts_with('{') => Some(after),
-            Some(after) if after.raw.starts_with('"') => {
+        Op::Delete => row_in("before"),
+        _ => match row_in("after") {
+            Some(after) if after.value.is_object() => Some(after),
+            Some(after) if after.value.is_string() => {
                 return Err(malformed(
                     "whose after field is a string, as with MongoDB; flatten the events in the source \
                      connector (ExtractNewDocumentState)",

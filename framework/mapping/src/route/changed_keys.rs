@@ -110,7 +110,7 @@ impl<'b> RowStep<'_, 'b> {
     }
 
     fn delete_of(&self, row: JsonNode<'b>, has_rebuilt_row: bool) -> Self {
-        let location = Some(RowLocation::Nested(row));
+        let location = Some(RowLocation::Nested(row.into()));
         Self { action: RowAction::Delete, location, kind: StepKind::OldKey, has_rebuilt_row, ..*self }
     }
 

@@ -90,7 +90,11 @@ impl<'b> Filter<'_, '_, 'b> {
             return Verdict::Ignores;
         };
 
-        match element.map(RowLocation::Nested).or(change.row).filter(|_| !change.is_incomplete_delete()) {
+        match element
+            .map(|row| RowLocation::Nested(row.into()))
+            .or(change.row)
+            .filter(|_| !change.is_incomplete_delete())
+        {
             _ if !outcome.is_outside && outcome.is_unknown => Verdict::Misses(MissCause::Placeholder),
             _ if !outcome.is_outside => Verdict::Takes,
             // The event may come from another table, or have only the columns that have changed.

@@ -271,7 +271,7 @@ impl<'b> RowStep<'_, 'b> {
     pub(crate) fn has_object_row(&self) -> bool {
         match self.location {
             Some(RowLocation::TopLevel) => self.input.value.is_some_and(|value| value.starts_with(b'{')),
-            Some(RowLocation::Nested(row)) => row.raw.starts_with('{'),
+            Some(RowLocation::Nested(row)) => row.value.is_object(),
             None => false,
         }
     }

@@ -74,7 +74,7 @@ pub(super) fn read<'b, K: DeserializeOwned, R: DeserializeOwned, B: DeserializeO
     record: &Record<'b>,
     arena: &'b RecordArena,
 ) -> Result<Change<K, R, B>, RecordError> {
-    let mut decoder = DocumentDecoder::for_one_record(arena);
+    let mut decoder = DocumentDecoder::new(true, arena);
     // The key comes first, so that one round of fetches gets both schemas. Its error matters only for a row.
     let key = RecordKey::decode(record, &mut decoder);
     let value = value_of(record, &mut decoder)?;
@@ -98,7 +98,7 @@ pub(super) fn read<'b, K: DeserializeOwned, R: DeserializeOwned, B: DeserializeO
     Ok(Change::Upsert {
         operation,
         key: typed_key()?,
-        before: before(change.old_row(event).map(|(old, _)| RowLocation::Nested(old)))?,
+        before: before(change.old_row(event).map(|(old, _)| RowLocation::Nested(old.into())))?,
         after: read_row(event, after, "after", context)?,
     })
 }
@@ -114,7 +114,7 @@ fn read_row<'b, T: DeserializeOwned>(
         RowLocation::TopLevel => {
             ValueDeserializer::of_document(event, context).with_role(Role::FlattenedRow).read()?
         }
-        RowLocation::Nested(node) => ValueDeserializer::of_field(node.into(), context)
+        RowLocation::Nested(row) => ValueDeserializer::of_field(row, context)
             .with_role(Role::Row)
             .read()
             .map_err(|error| error.in_field(field))?,
