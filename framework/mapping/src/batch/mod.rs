@@ -4,6 +4,8 @@ pub(crate) mod by_key;
 pub(crate) mod changes;
 pub(crate) mod encode;
 pub(crate) mod equal_keys;
+#[cfg(test)]
+mod field_tests;
 pub(crate) mod fold;
 mod merged_fields;
 pub(crate) mod merged_keys;

@@ -35,6 +35,7 @@ pub(crate) mod schema_file;
 pub(crate) mod structured;
 pub(crate) mod text;
 pub(crate) mod unsupported;
+pub(crate) mod varying;
 
 pub(crate) use avro::BRANCH_FIELD;
 pub(crate) use connect::may_be_envelope;

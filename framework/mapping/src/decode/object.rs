@@ -1,7 +1,8 @@
 //! The top-level fields of an object as typed values, and a fast reader for JSON objects.
 //!
 //! The records of one producer usually differ only in their values. [`ObjectReader`] remembers the text
-//! between the values, so that it can compare field names instead of parsing them and looking them up.
+//! between the values, so that it can compare field names instead of parsing them and looking them up. If
+//! they have too many such *shapes*, it leaves them to a [`VaryingReader`].
 
 use std::borrow::Cow;
 use std::rc::Rc;
@@ -9,16 +10,19 @@ use std::rc::Rc;
 use super::document::JsonNode;
 use super::error::RecordError;
 use super::schema::Schema;
+use super::varying::VaryingReader;
 use super::{json, scan};
 use crate::value::Value;
 
 /// The budget for shapes, in failed attempts to match one. When it is used up, objects have too many
-/// different shapes, and are parsed without trying any.
+/// different shapes, and are read without trying any.
 const INITIAL_CREDIT: isize = 512;
 /// What a matching shape saves, in the unit of [`INITIAL_CREDIT`].
 const MATCH_SAVES: isize = 12;
 /// What it costs to remember a shape, in the same unit.
 const LEARNING_COSTS: isize = 4;
+/// What an attempt costs in addition if it fails only at the end of the object.
+const LATE_FAILURE_COSTS: usize = 8;
 
 /// A value together with its schema, if it has one.
 #[derive(Clone, Copy, Debug)]
@@ -50,17 +54,20 @@ impl<'b> From<JsonNode<'b>> for FieldValue<'b> {
 
 /// The names and the schemas of an object's fields, in their order. No name occurs twice.
 ///
-/// Objects with the same fields share one list, so its address can be the key of a cache.
-#[derive(Debug)]
+/// Objects with the same fields usually share one list, so a cache can compare addresses. It must hold on to
+/// the list, because one that is no longer in use is filled with the fields of another object.
+#[derive(Clone, Debug, Default)]
 pub(crate) struct FieldList<'b> {
     pub(crate) names: Vec<Cow<'b, str>>,
     pub(crate) schemas: Vec<Option<&'b Schema>>,
+    /// The number that a [`VaryingReader`] has given each name. A list that objects share has none.
+    pub(crate) numbers: Vec<usize>,
 }
 
 impl<'b> FieldList<'b> {
     /// Looks up the schemas of these fields in the schema of their object.
     pub(super) fn new(names: Vec<Cow<'b, str>>, object: Option<&'b Schema>) -> Self {
-        Self { schemas: names.iter().map(|name| object?.field(name)).collect(), names }
+        Self { schemas: names.iter().map(|name| object?.field(name)).collect(), names, numbers: Vec::new() }
     }
 
     /// Returns the fields of a struct. Returns `None` for any other type, and if a name occurs twice.
@@ -113,21 +120,23 @@ struct ObjectShape<'b> {
 }
 
 impl<'b> ObjectShape<'b> {
-    /// Reads the values of an object. Returns `None` if it has another shape, or if the scanner gives up.
+    /// Reads the values of an object. If it has another shape, or if the scanner gives up, the error is the
+    /// number of bytes that were read in vain.
     #[inline(never)]
-    fn read(&self, node: JsonNode<'b>, values: &mut Vec<Value<'b>>) -> Option<()> {
+    fn read(&self, node: JsonNode<'b>, values: &mut Vec<Value<'b>>) -> Result<(), usize> {
         if node.schema.map(std::ptr::from_ref) != self.schema.map(std::ptr::from_ref) {
-            return None;
+            return Err(0);
         }
         if values.len() != self.labels.len() {
             values.resize(self.labels.len(), Value::Null);
         }
+
         let (bytes, mut at) = (node.raw.as_bytes(), 0);
         for (label, value) in self.labels.iter().zip(values) {
-            let start = starts_with(bytes.get(at..)?, label).then_some(at + label.len())?;
-            at = scan::value(node.raw, start, value)?;
+            let start = starts_with(bytes.get(at..).ok_or(at)?, label).then_some(at + label.len());
+            at = scan::value(node.raw, start.ok_or(at)?, value).ok_or(at)?;
         }
-        (bytes.get(at..)? == self.end).then_some(())
+        if bytes.get(at..) == Some(self.end) { Ok(()) } else { Err(at) }
     }
 }
 
@@ -152,39 +161,64 @@ pub(crate) struct ObjectReader<'b> {
     /// The most recently used shape comes first.
     shapes: Vec<ObjectShape<'b>>,
     credit: isize,
+    /// Reads the objects once the credit is used up.
+    varying: Option<Box<VaryingReader<'b>>>,
     /// The buffer of an object that is no longer in use.
     spare: Vec<Value<'b>>,
 }
 
 impl<'b> ObjectReader<'b> {
     pub(crate) fn new() -> Self {
-        Self { shapes: Vec::new(), credit: INITIAL_CREDIT, spare: Vec::new() }
+        Self { shapes: Vec::new(), credit: INITIAL_CREDIT, varying: None, spare: Vec::new() }
     }
 
     /// Reads an object, and checks the syntax of all of it.
     #[inline(always)]
     pub(crate) fn read(&mut self, node: JsonNode<'b>) -> Result<Object<'b>, RecordError> {
-        let spare = &mut self.spare;
-        let Some(nth) = self.shapes.iter().position(|shape| shape.read(node, spare).is_some()) else {
-            return self.parse(node);
-        };
-        self.credit += MATCH_SAVES - nth.cast_signed();
-        if nth > 0 {
-            self.shapes[..=nth].rotate_right(1);
-            self.forget_if_unprofitable(1);
+        if self.shapes.first().is_none_or(|shape| shape.read(node, &mut self.spare).is_err()) {
+            return self.read_other_shape(node);
         }
+        self.credit += MATCH_SAVES;
         Ok(Object { list: Rc::clone(&self.shapes[0].list), values: std::mem::take(&mut self.spare) })
     }
 
-    /// Reads an object of an unknown shape, and remembers the shape if the budget allows it.
+    /// Reads an object that does not have the most recent shape.
     #[inline(never)]
-    fn parse(&mut self, node: JsonNode<'b>) -> Result<Object<'b>, RecordError> {
+    fn read_other_shape(&mut self, node: JsonNode<'b>) -> Result<Object<'b>, RecordError> {
+        let mut costs = isize::from(!self.shapes.is_empty());
+        for nth in 1..self.shapes.len() {
+            if let Err(wasted) = self.shapes[nth].read(node, &mut self.spare) {
+                costs += 1 + (LATE_FAILURE_COSTS * wasted / node.raw.len().max(1)).cast_signed();
+                continue;
+            }
+
+            self.credit += MATCH_SAVES - costs;
+            self.shapes[..=nth].rotate_right(1);
+            self.forget_if_unprofitable(1);
+            let list = Rc::clone(&self.shapes[0].list);
+            return Ok(Object { list, values: std::mem::take(&mut self.spare) });
+        }
+
+        if self.credit < 0
+            && let Some(list) = self.varying.get_or_insert_default().read(node, &mut self.spare)
+        {
+            self.shapes.clear();
+            return Ok(Object { list, values: std::mem::take(&mut self.spare) });
+        }
+        self.parse(node, costs)
+    }
+
+    /// Reads any object or describes its error. It remembers the shape if the budget allows that after the
+    /// `costs` of the failed attempts.
+    fn parse(&mut self, node: JsonNode<'b>, costs: isize) -> Result<Object<'b>, RecordError> {
         let members = json::members(node.raw)?;
         let mut values = std::mem::take(&mut self.spare);
         values.clear();
         values.extend(members.iter().map(|(_, raw)| json::parse_value(raw)));
-        self.credit -= LEARNING_COSTS + self.shapes.len().cast_signed();
+
+        self.credit -= LEARNING_COSTS + costs;
         self.forget_if_unprofitable(0);
+
         let mut end = node.raw.as_bytes();
         let labels = members.iter().filter(|_| self.credit >= 0).map(|(_, raw)| {
             let (label, rest) = end.split_at(raw.as_ptr().addr() - end.as_ptr().addr());
@@ -279,6 +313,6 @@ mod tests {
             let object = reader.read(JsonNode { raw, schema: None }).unwrap();
             assert_eq!(object.get(&format!("field{nth}")).unwrap().value.as_i64(), Some(nth));
         }
-        assert!(reader.shapes.is_empty());
+        assert!(reader.shapes.is_empty() && reader.varying.is_some());
     }
 }

@@ -4,6 +4,8 @@
 //! Invariant: each part of a row either fills a slot or stays unmapped, and no slot is filled twice. An
 //! object is only opened if the name of some slot begins with its name, so the table limits the depth and not
 //! the record.
+//!
+//! What follows from the name of a field is remembered in a [tree](super::nested_names).
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -14,6 +16,7 @@ use oncesink_engine::internal::names;
 
 use super::mapping::{Mapping, UnknownFieldPolicy};
 use super::matcher::NameMatcher;
+use super::nested_names::{NameNode, OpenedObject};
 use super::projection::{Projection, UnmappedFieldPart};
 use super::row_fields::RowFields;
 use super::source::ColumnSource;
@@ -21,7 +24,6 @@ use crate::config::naming::lower_case;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::JsonNode;
 use crate::decode::error::RecordError;
-use crate::decode::json;
 use crate::decode::object::FieldValue;
 use crate::decode::schema::{LogicalType, Schema};
 use crate::value::{Value, is_same};
@@ -34,6 +36,8 @@ pub(crate) struct RowFlattener {
     matcher: NameMatcher,
     /// The fields of which the configuration names only parts, each with these parts.
     projections: Vec<(String, Projection)>,
+    /// The slots of those fields that are also opened, each with its name.
+    opened_slots: Vec<(String, usize)>,
     /// The slots that are only compared with the record's key.
     key_slots: Vec<usize>,
     /// The slots that a field path names, each with the column of that path. Such a path means the top-level
@@ -72,8 +76,9 @@ impl RowFlattener {
             _ => None,
         };
 
-        Some(Self {
+        let mut flattener = Self {
             separator,
+            opened_slots: Vec::new(),
             key_columns: mapping.key.iter().filter_map(by_name).collect(),
             slots: mapping.slots.iter().cloned().zip(0..).collect(),
             matcher: mapping.matcher.clone(),
@@ -83,7 +88,11 @@ impl RowFlattener {
             merges_fields: mapping.section.merges_into_rows(),
             checks_other_elements: mapping.checks_nested_fields,
             keeps_unmapped: matches!(mapping.unknown, UnknownFieldPolicy::Column(_)),
-        })
+        };
+
+        let projected = mapping.projections.iter().map(|(slot, _)| (mapping.slots[*slot].clone(), *slot));
+        flattener.opened_slots = projected.filter(|(name, _)| flattener.opens(name)).collect();
+        Some(flattener)
     }
 
     /// Returns the slots that the fields of an object with this name would fill, each with the rest of its
@@ -130,6 +139,35 @@ impl RowFlattener {
         })
     }
 
+    /// Returns the slots that become null if the object with this name and schema is null.
+    fn cleared_slots(&self, name: &str, schema: Option<&Schema>) -> Vec<usize> {
+        let has = |rest: &str| schema.is_none_or(|schema| self.has_field(schema, rest));
+        self.slots_below(name).filter(|(rest, _)| has(rest)).map(|(_, slot)| slot).collect()
+    }
+
+    #[cold]
+    fn repeated_name_error(&self, name: &str) -> RecordError {
+        let message = format!(
+            "flatten gives two fields the name {}; use another separator, such as \"__\"",
+            names::field(&self.matcher.naming.column_name(name))
+        );
+        RecordError::new(Reason::Rejected, message)
+    }
+
+    /// Returns the node for a field of the object with the joined name `object`.
+    #[cold]
+    fn nested_node<'b>(&self, object: &str, field: &str) -> NameNode<'b> {
+        let joined = [object, &self.separator, field].concat();
+        let slot = match self.slots.get(&joined) {
+            Some(slot) => Ok(Some(*slot)),
+            None => self.matcher.only_match(&joined),
+        };
+
+        let literal_column =
+            slot.as_ref().ok().and_then(|slot| self.literal_slots.get(slot.as_ref()?)).copied();
+        NameNode { slot, literal_column, ..NameNode::new(joined) }
+    }
+
     /// Opens the nested objects of a row with this schema, except for those that a column takes whole.
     /// `is_taken` returns whether another table mapping takes the field with a joined name.
     pub(crate) fn spread<'b>(
@@ -139,40 +177,55 @@ impl RowFlattener {
         arena: &'b RecordArena,
         is_taken: &dyn Fn(&str) -> bool,
     ) -> Result<Option<NameClash<'b>>, RecordError> {
-        let mut closed = std::mem::take(&mut fields.unmapped);
-        for (name, _) in self.projections.iter().filter(|(name, _)| self.opens(name)) {
-            closed.retain(|(other, _)| other != name);
-            let field = fields.values[self.slots[name]];
-            closed.extend(
-                field.map(|field| (name.clone().into(), UnmappedFieldPart::Whole(arena.json(field.value)))),
-            );
+        let RowFields { values, unmapped, nested_names, .. } = fields;
+        for (name, slot) in &self.opened_slots {
+            unmapped.retain(|(other, _)| other != name);
+            let whole = values[*slot].map(|field| UnmappedFieldPart::Whole(arena.json(field.value)));
+            unmapped.extend(whole.map(|whole| (name.clone().into(), whole)));
         }
 
+        nested_names.limit();
         let mut row = FlatteningPass {
             flattener: self,
             schema,
-            fields,
+            values,
+            node_count: &mut nested_names.count,
             arena,
             is_taken,
             nulls: Vec::new(),
             clash: None,
         };
-        for (name, rest) in closed {
-            let projection =
-                self.projections.iter().find(|(other, _)| *other == name).map(|(_, parts)| parts);
-            let rest = match rest {
-                UnmappedFieldPart::Whole(raw) => row.within(name.clone(), |row| {
-                    row.open(&name, field_node(schema, &name, raw), projection)
-                })?,
-                rest => Some(rest),
-            };
-            row.fields.unmapped.extend(rest.map(|rest| (name, rest)));
+
+        // The first `kept` fields are those of which something stays unmapped.
+        let mut kept = 0;
+        for nth in 0..unmapped.len() {
+            let (name, part) = &mut unmapped[nth];
+            if let UnmappedFieldPart::Whole(raw) = *part {
+                let projection =
+                    self.projections.iter().find(|(other, _)| other == name).map(|(_, parts)| parts);
+                let index =
+                    nested_names.top_level.index(name, row.node_count, || NameNode::new(name.to_string()));
+                let node = &mut nested_names.top_level.nodes[index];
+                let schema = schema.and_then(|schema| schema.field(name));
+
+                match row.within(name, |row| row.open(node, JsonNode { raw, schema }, projection)) {
+                    Ok(Some(rest)) => *part = rest,
+                    Ok(None) => continue,
+                    Err(error) => {
+                        unmapped.truncate(kept);
+                        return Err(error);
+                    }
+                }
+            }
+            unmapped.swap(kept, nth);
+            kept += 1;
         }
+        unmapped.truncate(kept);
 
         let is_clearable =
             |slot: &usize| !self.key_slots.contains(slot) && !self.literal_slots.contains_key(slot);
         for slot in row.nulls.into_iter().filter(is_clearable) {
-            row.fields.values[slot].get_or_insert(FieldValue::without_schema(Value::Null));
+            row.values[slot].get_or_insert(FieldValue::without_schema(Value::Null));
         }
         Ok(row.clash)
     }
@@ -196,7 +249,10 @@ fn literal_slots(mapping: &Mapping) -> BTreeMap<usize, usize> {
 struct FlatteningPass<'s, 'b> {
     flattener: &'s RowFlattener,
     schema: Option<&'b Schema>,
-    fields: &'s mut RowFields<'b>,
+    /// The field in each slot.
+    values: &'s mut [Option<FieldValue<'b>>],
+    /// The size of the tree of names.
+    node_count: &'s mut usize,
     arena: &'b RecordArena,
     is_taken: &'s dyn Fn(&str) -> bool,
     /// The slots below objects that are null. They become null, or an upsert would keep their old values.
@@ -207,12 +263,12 @@ struct FlatteningPass<'s, 'b> {
 impl<'b> FlatteningPass<'_, 'b> {
     /// Visits a field, and adds its name to the path of a clash that is found in it.
     #[inline]
-    fn within<R>(&mut self, name: Cow<'b, str>, visit: impl FnOnce(&mut Self) -> R) -> R {
+    fn within<R>(&mut self, name: &str, visit: impl FnOnce(&mut Self) -> R) -> R {
         let had_clash = self.clash.is_some();
         let result = visit(self);
 
         if let Some(clash) = self.clash.as_mut().filter(|_| !had_clash) {
-            clash.path.insert(0, name);
+            clash.path.insert(0, name.to_owned().into());
         }
         result
     }
@@ -220,20 +276,23 @@ impl<'b> FlatteningPass<'_, 'b> {
     /// Fills the slots below a name. Returns what neither these slots nor the configured field paths take.
     fn open(
         &mut self,
-        name: &str,
+        name: &mut NameNode<'b>,
         node: JsonNode<'b>,
         projection: Option<&Projection>,
     ) -> Result<Option<UnmappedFieldPart<'b>>, RecordError> {
         let flattener = self.flattener;
         if node.raw == "null" {
-            let has = |rest: &str| node.schema.is_none_or(|schema| flattener.has_field(schema, rest));
-            let before = self.nulls.len();
-            self.nulls
-                .extend(flattener.slots_below(name).filter(|(rest, _)| has(rest)).map(|(_, slot)| slot));
+            name.cleared
+                .take_if(|(known, _)| known.map(std::ptr::from_ref) != node.schema.map(std::ptr::from_ref));
+            let (_, cleared) = name
+                .cleared
+                .get_or_insert_with(|| (node.schema, flattener.cleared_slots(&name.joined, node.schema)));
+            self.nulls.extend_from_slice(cleared);
+
             if flattener.merges_fields && projection != Some(&Projection::All) {
                 return Ok(Some(UnmappedFieldPart::Whole(node.raw)));
             }
-            if self.nulls.len() > before {
+            if !cleared.is_empty() {
                 return Ok(None);
             }
         }
@@ -242,72 +301,70 @@ impl<'b> FlatteningPass<'_, 'b> {
         if node.raw.starts_with('[') && !flattener.checks_other_elements && is_selected() {
             return Ok(None);
         }
-        if !node.raw.starts_with('{') || !flattener.opens(name) {
+        if !node.raw.starts_with('{') || !*name.opens.get_or_insert_with(|| flattener.opens(&name.joined)) {
             return projection.map_or(Ok(Some(UnmappedFieldPart::Whole(node.raw))), |parts| {
                 parts.left_of(node.raw, flattener.merges_fields)
             });
         }
 
+        let known = &mut **name.object.get_or_insert_with(|| Box::new(OpenedObject::new()));
+        let object = known.reader.read(node)?;
+        known.select(&object.list, self.node_count, |field| flattener.nested_node(&name.joined, field));
+
         let mut unmapped = Vec::new();
-        for (inner, raw) in json::members(node.raw)? {
+        for ((inner, field), index) in object.fields().zip(&known.indices) {
             let projection = if let Some(Projection::Below(fields)) = projection {
-                fields.get(&*inner)
+                fields.get(&**inner)
             } else {
                 projection
             };
-            let joined = [name, &flattener.separator, &inner].concat();
-            let field = field_node(node.schema, &inner, raw);
-            let rest = self.within(inner.clone(), |row| row.place(&joined, field, projection))?;
-            unmapped.extend(rest.map(|rest| (inner, rest)));
+            let joined = &mut known.fields.nodes[*index];
+            if let Some(rest) = self.within(inner, |row| row.place(joined, field, projection))? {
+                unmapped.push((inner.clone(), rest));
+            }
         }
+        known.reader.recycle(object);
         Ok((!unmapped.is_empty()).then_some(UnmappedFieldPart::Fields(unmapped)))
     }
 
     /// Puts a nested field into the slot of its joined name, or else opens it.
+    #[inline(always)]
     fn place(
         &mut self,
-        name: &str,
-        node: JsonNode<'b>,
+        name: &mut NameNode<'b>,
+        field: FieldValue<'b>,
         projection: Option<&Projection>,
     ) -> Result<Option<UnmappedFieldPart<'b>>, RecordError> {
-        let slot = match self.flattener.slots.get(name) {
-            Some(slot) => Some(*slot),
-            None => self.flattener.matcher.only_match(name)?,
-        };
-        let Some(slot) = slot else {
-            return Ok(self.open(name, node, projection)?.filter(|_| !(self.is_taken)(name)));
+        let Some(slot) = *name.slot.as_ref().map_err(RecordError::clone)? else {
+            let node = JsonNode { raw: self.arena.json(field.value), schema: field.schema };
+            return Ok(self.open(name, node, projection)?.filter(|_| !(self.is_taken)(&name.joined)));
         };
 
-        if let Some(first) = self.fields.values[slot].filter(|_| self.flattener.keeps_unmapped) {
+        if self.flattener.keeps_unmapped
+            && let Some(first) = self.values[slot]
+        {
+            let raw = self.arena.json(field.value);
             if let Some(&column) = self.flattener.key_columns.get(&slot)
-                && node.raw != "null"
-                && !is_same(node.raw, self.arena.json(first.value))
+                && raw != "null"
+                && !is_same(raw, self.arena.json(first.value))
             {
                 self.clash.get_or_insert(NameClash { column, is_for_key: true, path: Vec::new() });
             }
-            return Ok(Some(UnmappedFieldPart::Whole(node.raw)));
+            return Ok(Some(UnmappedFieldPart::Whole(raw)));
         }
 
-        if let Some(column) = self.flattener.literal_slots.get(&slot) {
+        if let Some(column) = name.literal_column {
             // A path names this field too, so the user has told the two apart.
             if projection == Some(&Projection::All) {
                 return Ok(None);
             }
-            self.clash.get_or_insert(NameClash { column: *column, is_for_key: false, path: Vec::new() });
+            self.clash.get_or_insert(NameClash { column, is_for_key: false, path: Vec::new() });
         }
 
-        let schema = node.schema.or_else(|| self.schema?.field(name));
-        if self.fields.values[slot].replace(JsonNode { schema, ..node }.into()).is_some() {
-            let message = format!(
-                "flatten gives two fields the name {}; use another separator, such as \"__\"",
-                names::field(&self.flattener.matcher.naming.column_name(name))
-            );
-            return Err(RecordError::new(Reason::Rejected, message));
+        let schema = field.schema.or_else(|| self.schema?.field(&name.joined));
+        if self.values[slot].replace(FieldValue { schema, ..field }).is_some() {
+            return Err(self.flattener.repeated_name_error(&name.joined));
         }
         Ok(None)
     }
-}
-
-fn field_node<'b>(object: Option<&'b Schema>, name: &str, raw: &'b str) -> JsonNode<'b> {
-    JsonNode { raw, schema: object.and_then(|schema| schema.field(name)) }
 }

@@ -20,6 +20,7 @@ pub(crate) mod matcher;
 pub(crate) mod merge;
 pub(crate) mod messages;
 pub(crate) mod moved_rows;
+mod nested_names;
 mod nulls;
 mod obstacles;
 pub(crate) mod projection;

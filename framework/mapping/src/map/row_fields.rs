@@ -1,12 +1,13 @@
 //! [`RowFields`], which sorts the fields of one row into the slots that its mapping reads.
 //!
 //! A slot stands for the name of a top-level field. Names are matched to slots once for each list of field
-//! names, and not for each record.
+//! names, and not for each record. If each record has a list of its own, they are matched once for each name.
 
 use std::borrow::Cow;
 use std::rc::Rc;
 
 use super::mapping::{Mapping, UnknownFieldPolicy};
+use super::nested_names::NestedNames;
 use super::projection::{UnmappedFieldPart, UnmappedFields};
 use crate::decode::arena::RecordArena;
 use crate::decode::error::RecordError;
@@ -29,6 +30,10 @@ pub(crate) struct RowFields<'b> {
     pub(crate) own_delete_mark: Option<(Cow<'b, str>, FieldValue<'b>)>,
     /// The most recently used assignment comes first.
     assignments: Vec<FieldSlotAssignment<'b>>,
+    /// The names of the lists that have [numbers](FieldList::numbers), by number.
+    matched_names: Vec<Option<MatchedName<'b>>>,
+    /// The names that the option `flatten` has met.
+    pub(super) nested_names: NestedNames<'b>,
 }
 
 /// A top-level field of a row, of which the mapping reads only some parts or none.
@@ -37,6 +42,31 @@ pub(crate) struct PartlyReadField<'b> {
     pub(crate) field: FieldValue<'b>,
     /// The index of those parts in [`Mapping::projections`].
     pub(crate) projection: Option<usize>,
+}
+
+/// Where the field with a name goes, unless another field of its row competes with it.
+struct MatchedName<'b> {
+    name: Cow<'b, str>,
+    slot: Option<usize>,
+    /// Whether the name matches several slots, so that the other fields of the row decide.
+    has_other_slot: bool,
+}
+
+impl<'b> MatchedName<'b> {
+    #[cold]
+    fn new(name: Cow<'b, str>, mapping: &Mapping) -> Self {
+        let has_other_slot = match mapping.slot(&name) {
+            Some(slot) => mapping.matcher.shared.contains(&slot),
+            None => mapping.matcher.matches(&name).len() > 1,
+        };
+        Self { slot: mapping.slot_for(&name), has_other_slot, name }
+    }
+
+    /// Two readers can give one number to different names.
+    #[inline]
+    fn is_for(&self, name: &str) -> bool {
+        std::ptr::eq(&*self.name, name) || self.name == name
+    }
 }
 
 /// Says which field goes into which slot, for all rows that have the same list of fields.
@@ -57,51 +87,94 @@ struct FieldSlotAssignment<'b> {
 }
 
 impl<'b> FieldSlotAssignment<'b> {
+    /// Returns an assignment that [`Self::assign`] must complete.
     fn new(list: &Rc<FieldList<'b>>, mapping: &Mapping) -> Self {
-        let (mut fields, mut unmapped, mut next_slot) = (vec![None; mapping.slots.len()], Vec::new(), 0);
-        for (nth, name) in list.names.iter().enumerate() {
-            // Fields mostly come in the order of the columns, which saves hashing their names.
-            let mut nearby = (next_slot..mapping.slots.len()).take(4);
-            match nearby.find(|slot| mapping.slots[*slot] == *name).or_else(|| mapping.slot(name)) {
-                Some(slot) => (fields[slot], next_slot) = (Some(nth), slot + 1),
-                None => unmapped.push(nth),
-            }
-        }
-        let mut assignment = Self {
+        Self {
             list: Rc::clone(list),
-            fields,
-            unmapped,
+            fields: vec![None; mapping.slots.len()],
+            unmapped: Vec::new(),
             partly_read: Vec::new(),
             ignorable: Vec::new(),
             own_delete_mark: None,
             ambiguity: None,
-        };
-        if !mapping.matcher.is_exact() {
-            assignment.ambiguity = assignment.match_similar_names(mapping).err();
         }
+    }
+
+    /// Derives everything from the list, and overwrites what was derived from an earlier one.
+    fn assign(&mut self, matched_names: &mut Vec<Option<MatchedName<'b>>>, mapping: &Mapping) {
+        self.ambiguity = None;
+        if self.list.numbers.is_empty() || !self.match_numbered_names(matched_names, mapping) {
+            self.match_exact_names(mapping);
+            if !mapping.matcher.is_exact() {
+                self.ambiguity = self.match_similar_names(mapping).err();
+            }
+        }
+
+        let names = &self.list.names;
         if mapping.lists_partly_read {
             let projected = mapping.projections.iter().enumerate();
-            let projected =
-                projected.filter_map(|(nth, (slot, _))| Some((assignment.fields[*slot]?, Some(nth))));
-            assignment.partly_read =
-                assignment.unmapped.iter().map(|nth| (*nth, None)).chain(projected).collect();
-            assignment
-                .partly_read
-                .retain(|(nth, _)| !(mapping.flattens_alone && mapping.flattens(&list.names[*nth])));
-            assignment.partly_read.sort_unstable();
+            let projected = projected.filter_map(|(nth, (slot, _))| Some((self.fields[*slot]?, Some(nth))));
+            self.partly_read.clear();
+            self.partly_read.extend(self.unmapped.iter().map(|nth| (*nth, None)).chain(projected));
+            self.partly_read.retain(|(nth, _)| !(mapping.flattens_alone && mapping.flattens(&names[*nth])));
+            self.partly_read.sort_unstable();
         }
         if let Some(column) = &mapping.section.soft
             && !mapping.section.writes_tombstones()
         {
-            let has_name = |nth: &usize| mapping.section.naming.matches(&list.names[*nth], &column.value);
-            assignment.own_delete_mark = assignment.unmapped.iter().copied().find(has_name);
+            let has_name = |nth: &usize| mapping.section.naming.matches(&names[*nth], &column.value);
+            self.own_delete_mark = self.unmapped.iter().copied().find(has_name);
         }
         if mapping.unknown == UnknownFieldPolicy::Ignore {
-            let projected = mapping.projections.iter().filter_map(|(slot, _)| assignment.fields[*slot]);
-            assignment.ignorable = assignment.unmapped.iter().copied().chain(projected).collect();
+            let projected = mapping.projections.iter().filter_map(|(slot, _)| self.fields[*slot]);
+            self.ignorable.clear();
+            self.ignorable.extend(self.unmapped.iter().copied().chain(projected));
         }
-        assignment.drop_ignored(mapping);
-        assignment
+        self.drop_ignored(mapping);
+    }
+
+    /// Assigns each field as its name alone says. Returns false if that is not enough, because two fields
+    /// match one slot or one field matches two.
+    fn match_numbered_names(
+        &mut self,
+        matched: &mut Vec<Option<MatchedName<'b>>>,
+        mapping: &Mapping,
+    ) -> bool {
+        self.fields.fill(None);
+        self.unmapped.clear();
+
+        for (nth, (name, number)) in self.list.names.iter().zip(&self.list.numbers).enumerate() {
+            if matched.len() <= *number {
+                matched.resize_with(number + 1, || None);
+            }
+            let known = match &mut matched[*number] {
+                Some(known) if known.is_for(name) => known,
+                other => other.insert(MatchedName::new(name.clone(), mapping)),
+            };
+
+            match known.slot {
+                Some(slot) if known.has_other_slot || self.fields[slot].is_some() => return false,
+                Some(slot) => self.fields[slot] = Some(nth),
+                None => self.unmapped.push(nth),
+            }
+        }
+        true
+    }
+
+    /// Assigns the fields that have exactly the name of a slot, and lists all others as unmapped.
+    fn match_exact_names(&mut self, mapping: &Mapping) {
+        self.fields.fill(None);
+        self.unmapped.clear();
+
+        let mut next_slot = 0;
+        for (nth, name) in self.list.names.iter().enumerate() {
+            // Fields mostly come in the order of the columns, which saves hashing their names.
+            let mut nearby = (next_slot..mapping.slots.len()).take(4);
+            match nearby.find(|slot| mapping.slots[*slot] == *name).or_else(|| mapping.slot(name)) {
+                Some(slot) => (self.fields[slot], next_slot) = (Some(nth), slot + 1),
+                None => self.unmapped.push(nth),
+            }
+        }
     }
 
     /// Assigns the fields that match a column according to the option `names`.
@@ -136,6 +209,8 @@ impl<'b> RowFields<'b> {
             partly_read: Vec::new(),
             own_delete_mark: None,
             assignments: Vec::new(),
+            matched_names: Vec::new(),
+            nested_names: NestedNames::default(),
         }
     }
 
@@ -221,12 +296,21 @@ impl<'b> RowFields<'b> {
     /// Moves the assignment for a list of fields to the front, and makes it if necessary.
     #[inline(never)]
     fn select_assignment(&mut self, list: &Rc<FieldList<'b>>, mapping: &Mapping) {
-        match self.assignments.iter().position(|known| Rc::ptr_eq(&known.list, list)) {
-            Some(nth) => self.assignments[..=nth].rotate_right(1),
-            None => {
+        let is_shared = list.numbers.is_empty();
+        let is_for_list = |known: &FieldSlotAssignment<'b>| Rc::ptr_eq(&known.list, list);
+        if is_shared && let Some(nth) = self.assignments.iter().position(is_for_list) {
+            self.assignments[..=nth].rotate_right(1);
+            return;
+        }
+
+        match self.assignments.first_mut() {
+            // No other row has the list of this assignment, so its buffers are free.
+            Some(last) if !last.list.numbers.is_empty() => last.list = Rc::clone(list),
+            _ => {
                 self.assignments.truncate(ASSIGNMENTS_MAX - 1);
                 self.assignments.insert(0, FieldSlotAssignment::new(list, mapping));
             }
         }
+        self.assignments[0].assign(&mut self.matched_names, mapping);
     }
 }
