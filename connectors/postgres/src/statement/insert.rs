@@ -1,8 +1,8 @@
 //! Builds the statements that insert or upsert a run of rows. Both write the rows in the order of the run.
 
-use oncesink_sql::plan::Mode;
+use oncesink_sql::plan::{Mode, RowGroup};
 
-use super::{RowSource, WriteStatement, append_cell, by_key, expression, has_parsed_values};
+use super::{RowSource, WriteStatement, by_key, expression, has_parsed_values};
 use crate::catalog::Table;
 use crate::changes::Run;
 use crate::quote;
@@ -27,15 +27,18 @@ pub(super) fn is_worth_a_copy(run: &Run<'_>) -> bool {
 
 pub(super) fn copy(run: &Run<'_>) -> WriteStatement {
     let table = &run.step.table_changes.table;
-    let size: usize = run.rows.iter().map(|row| row.group.row(row.index).len()).sum();
+    let nulls = |group: &RowGroup| run.columns.len().saturating_sub(group.columns.len());
+    let sizes =
+        run.rows.iter().map(|row| row.group.row(row.index).len() + nulls(row.group) * size_of::<i32>());
+    let size: usize = sizes.sum();
+
     let mut bytes = Vec::with_capacity(COPY_HEADER.len() + size + COPY_TRAILER.len());
     bytes.extend_from_slice(COPY_HEADER);
     for row in run.rows {
         if row.group.columns.len() == run.columns.len() {
             bytes.extend_from_slice(row.group.row(row.index));
         } else {
-            bytes.extend_from_slice(&(run.columns.len() as i16).to_be_bytes());
-            row.cells(&run.columns).for_each(|cell| append_cell(cell, &mut bytes));
+            row.group.append_padded_row(row.index, &run.columns, &mut bytes);
         }
     }
     bytes.extend_from_slice(&COPY_TRAILER);

@@ -4,7 +4,15 @@
 //! many bytes, all big-endian. This is the tuple format of Postgres's binary COPY, so that connector can send
 //! the rows unchanged. Other connectors read the cells.
 
-use std::collections::HashMap;
+use std::hash::BuildHasher;
+
+use foldhash::fast::RandomState;
+use hashbrown::HashTable;
+
+/// The bytes that stand for a null, which are a length of -1.
+const NULL: [u8; 4] = (-1_i32).to_be_bytes();
+/// The largest number of bytes that a group reserves for its first row.
+const ROW_CAPACITY_MAX: usize = 4096;
 
 /// Encoded rows that have values for the same columns.
 #[derive(Debug)]
@@ -53,6 +61,31 @@ impl RowGroup {
         EncodedCellIter { rest: self.row(row).get(2..).unwrap_or_default() }
     }
 
+    /// Appends the tuple of one row to `out`, with a null for each of these ascending columns that the group
+    /// lacks. They must include the columns of the group.
+    #[doc(hidden)]
+    pub fn append_padded_row(&self, row: usize, columns: &[usize], out: &mut Vec<u8>) {
+        out.extend_from_slice(&(columns.len() as i16).to_be_bytes());
+
+        // Consecutive cells are copied together.
+        let (mut own_columns, mut cells) = (self.columns.as_slice(), self.cells(row));
+        let mut uncopied = cells.rest;
+        for column in columns {
+            match own_columns {
+                [own, later @ ..] if own == column => {
+                    own_columns = later;
+                    cells.next();
+                }
+                _ => {
+                    out.extend_from_slice(&uncopied[..uncopied.len() - cells.rest.len()]);
+                    out.extend_from_slice(&NULL);
+                    uncopied = cells.rest;
+                }
+            }
+        }
+        out.extend_from_slice(uncopied);
+    }
+
     /// Begins a row. The caller then appends one cell per column, or calls [`RowGroup::drop_row`].
     #[inline]
     pub(crate) fn begin_row(&mut self) {
@@ -70,7 +103,7 @@ impl RowGroup {
     /// Appends a null.
     #[inline]
     pub(crate) fn null(&mut self) {
-        self.bytes.extend_from_slice(&(-1_i32).to_be_bytes());
+        self.bytes.extend_from_slice(&NULL);
     }
 
     /// Appends a value, prefixed with its length.
@@ -137,7 +170,11 @@ pub struct RowPosition {
 #[derive(Debug, Default)]
 pub struct RowGroups {
     groups: Vec<RowGroup>,
-    index: HashMap<Box<[u64]>, usize>,
+    /// The bit sets of the columns of all groups, one after the other.
+    column_sets: Vec<u64>,
+    /// The hash of each of those sets, and the index of its group.
+    index: HashTable<(u64, usize)>,
+    hasher: RandomState,
     /// A bit set of the columns that the current row has values for.
     present: Vec<u64>,
     /// The group of the previous row, which is usually that of the next row too.
@@ -163,7 +200,7 @@ impl RowGroups {
     }
 
     /// Returns the index of the group for a row with the `carried` columns, and creates the group if needed.
-    /// `columns` is the number of columns in the table.
+    /// `columns` is the number of columns in the table, and must be the same in each call.
     pub(crate) fn index_for(
         &mut self,
         columns: usize,
@@ -183,19 +220,33 @@ impl RowGroups {
         self.last
     }
 
+    /// If records omit their nulls, most rows begin a group. Its buffers must therefore not grow in steps.
     fn find(&mut self) -> usize {
-        if let Some(index) = self.index.get(self.present.as_slice()) {
-            return *index;
+        let (hash, words) = (self.hasher.hash_one(&self.present), self.present.len());
+        let is_same = |(other, group): &(u64, usize)| {
+            *other == hash && self.column_sets.get(group * words..(group + 1) * words) == Some(&self.present)
+        };
+        if let Some((_, group)) = self.index.find(hash, is_same) {
+            return *group;
         }
-        let columns = (0..self.present.len() * 64).filter(|column| self.is_present(*column)).collect();
-        let capacity = std::mem::take(&mut self.capacity);
-        self.groups.push(RowGroup::new(columns, capacity));
-        self.index.insert(self.present.as_slice().into(), self.groups.len() - 1);
-        self.groups.len() - 1
-    }
 
-    fn is_present(&self, column: usize) -> bool {
-        self.present.get(column / 64).is_some_and(|word| word >> (column % 64) & 1 == 1)
+        let mut columns =
+            Vec::with_capacity(self.present.iter().map(|word| word.count_ones() as usize).sum());
+        for (nth, mut word) in self.present.iter().copied().enumerate() {
+            while word != 0 {
+                columns.push(nth * 64 + word.trailing_zeros() as usize);
+                word &= word - 1;
+            }
+        }
+
+        let capacity = self.groups.get(self.last).map_or(self.capacity, |last| {
+            let previous_row = last.row(last.len().saturating_sub(1)).len();
+            ROW_CAPACITY_MAX.min(previous_row + previous_row / 2)
+        });
+        self.index.insert_unique(hash, (hash, self.groups.len()), |(hash, _)| *hash);
+        self.column_sets.extend_from_slice(&self.present);
+        self.groups.push(RowGroup::new(columns, capacity));
+        self.groups.len() - 1
     }
 
     /// Returns whether two rows differ in any of these columns.
@@ -233,18 +284,29 @@ impl RowGroups {
     /// Appends a row that has the columns of all `rows`. Each cell comes from the last row that has it,
     /// except that the `keep` columns come from the first row.
     pub(crate) fn merge(&mut self, columns: usize, rows: &[RowPosition], keep: &[usize]) -> RowPosition {
-        let mut cells = std::collections::BTreeMap::new();
+        let mut cells = vec![None; columns];
+        let mut size = 0;
         for (nth, at) in rows.iter().enumerate() {
             let group = &self.groups[at.group];
             let carried = group.columns.iter().copied().zip(group.cells(at.row));
-            cells.extend(carried.filter(|(column, _)| nth == 0 || !keep.contains(column)));
+            for (column, cell) in carried.filter(|(column, _)| nth == 0 || !keep.contains(column)) {
+                cells[column] = Some(cell);
+            }
+            size += group.row(at.row).len();
         }
-        let cells: Vec<_> =
-            cells.into_iter().map(|(column, cell)| (column, cell.map(<[u8]>::to_vec))).collect();
-        let at = self.index_for(columns, cells.iter().map(|(column, _)| *column));
+
+        // The cells are copied first, because their new group may be one of those that they come from.
+        let mut merged = RowGroup::new(Vec::with_capacity(columns), size);
+        for (column, cell) in cells.into_iter().enumerate().filter_map(|(column, cell)| Some((column, cell?)))
+        {
+            merged.columns.push(column);
+            merged.cell(cell);
+        }
+
+        let at = self.index_for(columns, merged.columns.iter().copied());
         let group = &mut self.groups[at];
         group.begin_row();
-        cells.iter().for_each(|(_, cell)| group.cell(cell.as_deref()));
+        group.bytes.extend_from_slice(&merged.bytes);
         RowPosition { group: at, row: group.len() - 1 }
     }
 }
@@ -287,6 +349,25 @@ mod tests {
             group.cells(merged.row).collect::<Vec<_>>(),
             [Some(b"k".as_slice()), Some(b"1"), None, Some(b"3")]
         );
+    }
+
+    #[test]
+    fn a_padded_row_has_a_null_for_each_omitted_column() {
+        let all: [(usize, Option<&[u8]>); 5] =
+            [(0, Some(b"a")), (2, None), (3, Some(b"")), (64, Some(b"bc")), (69, Some(b"d"))];
+        let mut groups = RowGroups::default();
+
+        for omitted in 0..1 << all.len() {
+            let is_kept = |nth: usize| omitted >> nth & 1 == 0;
+            let sparse = Vec::from_iter((0..all.len()).filter(|nth| is_kept(*nth)).map(|nth| all[nth]));
+            let full =
+                Vec::from_iter((0..all.len()).map(|nth| (all[nth].0, all[nth].1.filter(|_| is_kept(nth)))));
+            let (sparse, full) = (put(&mut groups, &sparse), put(&mut groups, &full));
+
+            let (mut padded, expected) = (Vec::new(), &groups.groups()[full.group]);
+            groups.groups()[sparse.group].append_padded_row(sparse.row, &expected.columns, &mut padded);
+            assert_eq!(padded, expected.row(full.row), "{omitted:b}");
+        }
     }
 
     #[test]

@@ -30,20 +30,21 @@ impl<T> Run<'_, T> {
 impl<T: Table> TableChanges<T> {
     /// Returns the columns of the table that any of the rows sets, in ascending order.
     pub fn all_columns(&self, rows: &[StepRow<'_>]) -> Vec<usize> {
-        let mut is_set = vec![false; self.table.columns().len()];
-        for alike in rows.chunk_by(StepRow::has_same_columns) {
-            alike[0].columns(self).iter().for_each(|column| is_set[*column] = true);
-        }
-        (0..is_set.len()).filter(|column| is_set[*column]).collect()
+        self.columns_by_count(rows, |count| count > 0)
     }
 
     /// Returns the columns that only some of the rows set, in ascending order.
     pub fn optional_columns(&self, rows: &[StepRow<'_>]) -> Vec<usize> {
-        let samples = Vec::from_iter(rows.chunk_by(StepRow::has_same_columns).map(|alike| alike[0]));
+        self.columns_by_count(rows, |count| count > 0 && count < rows.len())
+    }
 
-        let mut columns = self.all_columns(&samples);
-        columns.retain(|column| samples.iter().any(|row| !row.sets(self, *column)));
-        columns
+    /// Returns the columns for which the number of rows that set them passes a test.
+    fn columns_by_count(&self, rows: &[StepRow<'_>], passes: impl Fn(usize) -> bool) -> Vec<usize> {
+        let mut counts = vec![0; self.table.columns().len()];
+        for alike in rows.chunk_by(StepRow::has_same_columns) {
+            alike[0].columns(self).iter().for_each(|column| counts[*column] += alike.len());
+        }
+        (0..counts.len()).filter(|column| passes(counts[*column])).collect()
     }
 
     /// Splits rows where they cannot share a statement. `may_omit` says whether a statement can name a column
@@ -53,10 +54,11 @@ impl<T: Table> TableChanges<T> {
         rows: &'r [StepRow<'p>],
         may_omit: impl Fn(usize) -> bool,
     ) -> Vec<&'r [StepRow<'p>]> {
-        let mut required = self.all_columns(rows);
+        let mut required = self.optional_columns(rows);
         required.retain(|column| !may_omit(*column));
         let are_compatible = |one: &StepRow<'p>, next: &StepRow<'p>| {
-            one.has_same_columns(next)
+            required.is_empty()
+                || one.has_same_columns(next)
                 || required.iter().all(|column| one.sets(self, *column) == next.sets(self, *column))
         };
         rows.chunk_by(are_compatible).collect()

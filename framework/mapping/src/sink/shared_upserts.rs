@@ -71,21 +71,24 @@ impl<T: Table> Step<'_, T> {
 
 impl<T: Table> Run<'_, T> {
     /// Returns the columns that every row of a shared run must have, or `None` if a row sets a kept column to
-    /// NULL.
-    fn columns_besides(&self, kept: &[usize]) -> Option<Vec<usize>> {
-        let (present, others): (Vec<usize>, Vec<usize>) =
-            self.columns.iter().partition(|column| kept.contains(column));
+    /// NULL. `is_kept` has an entry for each column of the table.
+    fn columns_besides(&self, is_kept: &[bool]) -> Option<Vec<usize>> {
+        let mut others = self.columns.clone();
+        others.retain(|column| !is_kept[*column]);
 
-        let has_null = self.rows.iter().any(|row| row.cells(&present).any(|cell| cell.is_none()));
+        let has_null = self.rows.iter().any(|row| {
+            let mut cells = row.group.columns.iter().zip(row.group.cells(row.index));
+            cells.any(|(column, cell)| cell.is_none() && is_kept[*column])
+        });
         (!has_null).then_some(others)
     }
 }
 
 /// Joins the consecutive runs of a step that differ only in the `kept` columns.
 pub fn share_upserts<'s, T: Table>(runs: Vec<Run<'s, T>>, kept: &[usize]) -> Vec<Run<'s, T>> {
-    if kept.is_empty() {
-        return runs;
-    }
+    let Some(first) = runs.first().filter(|_| !kept.is_empty()) else { return runs };
+    let mut is_kept = vec![false; first.step.table_changes.table.columns().len()];
+    kept.iter().for_each(|column| is_kept[*column] = true);
 
     let mut joined: Vec<Run<'s, T>> = Vec::new();
     // These describe the last of the joined runs.
@@ -101,7 +104,7 @@ pub fn share_upserts<'s, T: Table>(runs: Vec<Run<'s, T>>, kept: &[usize]) -> Vec
         // Only an ordered step can have a key twice.
         let checked_rows = if step.is_ordered { run.rows } else { &[] };
         let keys = Vec::from_iter(checked_rows.iter().map(|row| row.key(step.table_changes)));
-        let columns = run.columns_besides(kept);
+        let columns = run.columns_besides(&is_kept);
         let can_join = columns == last_columns && !keys.iter().any(|key| last_keys.contains(key));
 
         match (joined.last_mut(), &columns) {

@@ -115,10 +115,24 @@ impl<'p> StepRow<'p> {
     /// Returns [`Self::cell`] for each of these columns. It is fastest if they ascend.
     #[inline]
     pub fn cells(self, columns: &[usize]) -> impl Iterator<Item = Option<&'p [u8]>> {
-        let mut cells = self.group.columns.iter().zip(self.group.cells(self.index)).peekable();
-        columns.iter().map(move |column| match cells.next_if(|(next, _)| *next == column) {
-            Some((_, cell)) => cell,
-            None => self.cell(*column),
+        let (mut unread, mut cells) = (self.group.columns.as_slice(), self.group.cells(self.index));
+        // All columns from this one on are still unread.
+        let mut lowest = 0;
+
+        columns.iter().map(move |column| {
+            if *column < lowest {
+                return self.cell(*column);
+            }
+
+            lowest = column + 1;
+            while let Some((next, later)) = unread.split_first().filter(|(next, _)| *next <= column) {
+                unread = later;
+                let cell = cells.next()?;
+                if next == column {
+                    return cell;
+                }
+            }
+            None
         })
     }
 
