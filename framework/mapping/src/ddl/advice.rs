@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use oncesink_engine::{BadRecord, Reason};
 
+use super::misfit::Misfit;
 use super::sql::comment;
 use super::widen::TypeChange;
 use crate::config::exclusions::{Root, with_root};
@@ -17,12 +18,12 @@ use crate::decode::text::TextFormat;
 use crate::decode::unsupported::has_control_bytes;
 use crate::dialect::capability::Class;
 use crate::map::key_advice::MERGES_EQUAL_KEYS;
+use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
-use crate::replica::binlog::BinlogReader;
 use crate::route::step::{RowAction, RowStep};
 use crate::row::RowBuilder;
 use crate::table::behaviour::is_numbered;
-use crate::value::{self, ColumnReadOptions, TIMESTAMP_UNITS, Value};
+use crate::value::{self, ColumnReadOptions, TIMESTAMP_UNITS};
 
 /// The number of columns for which one message has advice. `check` prints the advice for all of them.
 const ADVISED_COLUMNS_MAX: usize = 3;
@@ -129,18 +130,25 @@ impl ColumnAdvice {
 }
 
 impl RowStep<'_, '_> {
-    /// Appends advice to the message of a record that is bad because of a value.
+    /// Appends advice to the message of a record that is bad because of a value. If its error covers all
+    /// fields of the row, `unfit` lists the columns whose cells cannot be encoded.
     #[cold]
-    pub(crate) fn with_advice(&self, row: &RowBuilder<'_>, mut bad: Box<BadRecord>) -> Box<BadRecord> {
+    pub(crate) fn with_advice(
+        &self,
+        row: &RowBuilder<'_>,
+        mut bad: Box<BadRecord>,
+        mut unfit: Vec<(usize, Reason)>,
+    ) -> Box<BadRecord> {
         self.complete_cause(&mut bad);
 
-        let columns = self.mapping.table.columns();
-        let reports_all_fields = self.action == RowAction::Write && RowBuilder::is_readable_after(&bad);
-        let reported = (0..columns.len())
-            .filter(|index| reports_all_fields || bad.column.as_ref() == Some(&columns[*index].name));
-        let advice = reported.filter_map(|index| self.advice(row, index));
-        let advice = advice.filter(|advice| !advice.is_only_dead_letters()).take(ADVISED_COLUMNS_MAX);
-        let advice: String = advice.map(ColumnAdvice::sentence).collect();
+        if self.action != RowAction::Write || !RowBuilder::is_readable_after(&bad) {
+            let columns = self.mapping.table.columns();
+            let named = (0..columns.len()).filter(|index| bad.column.as_ref() == Some(&columns[*index].name));
+            unfit = named.filter_map(|index| Some((index, row.encoded(self, index).err()?.reason))).collect();
+        }
+
+        let misfits = unfit.into_iter().filter_map(|(index, reason)| self.misfit(row, index, reason));
+        let advice = self.mapping.compose_advice(&Vec::from_iter(misfits));
         if !advice.is_empty() {
             bad.append_advice(&advice);
         }
@@ -191,56 +199,69 @@ impl RowStep<'_, '_> {
         })
     }
 
+    /// Returns `None` if the row's value fits, or if there is nothing to add to its error.
+    pub(super) fn advice(&self, row: &RowBuilder<'_>, index: usize) -> Option<ColumnAdvice> {
+        let reason = row.encoded(self, index).err()?.reason;
+        self.mapping.advice(&self.misfit(row, index, reason)?)
+    }
+
+    /// Describes a cell that cannot be encoded, unless the cause of its error already has the advice.
+    fn misfit(&self, row: &RowBuilder<'_>, index: usize, reason: Reason) -> Option<Misfit> {
+        self.big_endian_advice(index).is_none().then(|| Misfit::new(self, row, index, reason))
+    }
+}
+
+impl Mapping {
+    /// Returns the sentences that follow the error of a row with these values. There may be none.
+    fn compose_advice(&self, misfits: &[Misfit]) -> String {
+        let advice = misfits.iter().filter_map(|misfit| self.advice(misfit));
+        let advice = advice.filter(|advice| !advice.is_only_dead_letters()).take(ADVISED_COLUMNS_MAX);
+        advice.map(ColumnAdvice::sentence).collect()
+    }
+
     /// Returns the advice for a generated column that takes a field by its name, although that field is
     /// mapped to another column.
     fn generated_column_advice(&self, index: usize) -> Option<String> {
-        let (mapping, behaviour) = (self.mapping, self.mapping.table.behaviour());
-        let (section, name) = (&mapping.section, &mapping.table.columns()[index].name);
-        let source = mapping.sources[index].as_ref()?;
+        let behaviour = self.table.behaviour();
+        let (section, name) = (&self.section, &self.table.columns()[index].name);
+        let source = self.sources[index].as_ref()?;
 
-        let is_generated = is_numbered(&*mapping.table, index)
-            || (behaviour.columns_with_default.contains(&index)
-                && mapping.table.primary_key().contains(name));
-        let is_by_name = !section.columns.contains_key(name) && !mapping.key.contains(&index);
+        let is_generated = is_numbered(&*self.table, index)
+            || (behaviour.columns_with_default.contains(&index) && self.table.primary_key().contains(name));
+        let is_by_name = !section.columns.contains_key(name) && !self.key.contains(&index);
         let readers =
-            mapping.sources.iter().flatten().flat_map(ColumnSource::each).filter(|other| *other == source);
+            self.sources.iter().flatten().flat_map(ColumnSource::each).filter(|other| *other == source);
 
         (is_generated && is_by_name && readers.count() > 1).then(|| {
-            let entry = if mapping.is_parent() { name.clone() } else { with_root(Root::Row, name) };
+            let entry = if self.is_parent() { name.clone() } else { with_root(Root::Row, name) };
             format!("let the database generate {name}, set {}", section.excluded.line_with(&[entry]))
         })
     }
 
-    /// Returns `None` if the row's value fits, or if there is nothing to add to its error.
-    pub(super) fn advice(&self, row: &RowBuilder<'_>, index: usize) -> Option<ColumnAdvice> {
-        let reason = row.encoded(self, index).err()?.reason;
-        if self.big_endian_advice(index).is_some() {
-            return None;
-        }
-
+    /// Returns `None` if there is nothing to add to the error of a value.
+    fn advice(&self, misfit: &Misfit) -> Option<ColumnAdvice> {
+        let Misfit { index, reason, may_be_set, .. } = *misfit;
         if let Some(option) = self.generated_column_advice(index) {
             return Some(ColumnAdvice { options: [option].into(), ..ColumnAdvice::default() });
         }
 
-        let mapping = self.mapping;
-        let converter = &mapping.converters[index];
-        let (raw, form) = converter.json_and_form(row.cells[index]?, row.arena)?;
+        let converter = &self.converters[index];
+        let (raw, form) = misfit.json()?;
 
         let has_digits = raw.contains(|next: char| next.is_ascii_digit());
-        let is_csv = matches!(mapping.section.text, Some(TextFormat::Csv(_)));
+        let is_csv = matches!(self.section.text, Some(TextFormat::Csv(_)));
         let may_be_marker = is_csv
             && !has_digits
             && (converter.is_number() || converter.is_time() || converter.class == Class::Boolean);
-        let has_marker = matches!(&mapping.section.text, Some(TextFormat::Csv(csv)) if csv.null.is_some());
-        let is_timestamp = value::wall(raw, 6, &form).is_ok();
+        let has_marker = matches!(&self.section.text, Some(TextFormat::Csv(csv)) if csv.null.is_some());
+        let is_timestamp = value::wall(raw, 6, form).is_ok();
         let is_unreadable_time = converter.is_time() && reason == Reason::NotATime && !is_timestamp;
         let is_count = converter.conversion.is_none() && raw.trim_matches('"').parse::<u64>().is_ok();
         // In CSV, the option `times` takes all digits for a count, unless the column has its own option.
         let may_spell_date =
             is_csv && is_count && converter.form.unit().is_none() && converter.time_format.is_none();
         let may_be_position = is_count && converter.class == Class::Enum;
-        let may_be_set = (raw == "[]" || raw.starts_with("[\"")) && BinlogReader::of(self).is_some();
-        let name = &mapping.table.columns()[index].name;
+        let name = &self.table.columns()[index].name;
         let set = |purpose: &str, option: &str| Some(format!("{purpose}, set {option} for {name}"));
 
         let option = match (converter.class, reason) {
@@ -261,11 +282,11 @@ impl RowStep<'_, '_> {
                 Some(format!(
                     "read digits that spell a date, such as 20261130, set time_format = \"...\" for {name}; or, \
                      if they count from 1970, to {}",
-                    self.advice_for_date(row, index, raw, &form)
+                    self.advice_for_date(misfit, raw, form)
                 ))
             }
             (Class::Date, Reason::NotATime | Reason::Inexact) if is_timestamp => {
-                Some(self.advice_for_date(row, index, raw, &form))
+                Some(self.advice_for_date(misfit, raw, form))
             }
             (Class::Enum, _) if may_be_position => {
                 set("read the position of a label", "as = \"enum\" and labels = [...]")
@@ -291,31 +312,25 @@ impl RowStep<'_, '_> {
             _ => None,
         };
 
-        let widening = self.widening(row, index);
+        let widening = self.widening(misfit);
         if widening.is_some() {
             return Some(ColumnAdvice { widening, options: option.into_iter().collect(), conversion: None });
         }
 
-        let option = option.or_else(|| mapping.table_factory.map(|_| DEAD_LETTERS.to_owned()))?;
+        let option = option.or_else(|| self.table_factory.map(|_| DEAD_LETTERS.to_owned()))?;
         let is_other_kind =
             !(may_be_marker || may_be_position || may_be_set || is_timestamp || reason == Reason::Inexact);
-        let conversion = self.conversion(row, index).filter(|_| is_other_kind);
+        let conversion = self.conversion(misfit).filter(|_| is_other_kind);
         Some(ColumnAdvice { widening, options: [option].into(), conversion })
     }
 
     /// Returns the advice for a date column whose value is a time other than midnight. It names the zone and
     /// the unit, because the wrong one would give another day without an error.
-    fn advice_for_date(
-        &self,
-        row: &RowBuilder<'_>,
-        index: usize,
-        raw: &str,
-        form: &ColumnReadOptions,
-    ) -> String {
-        let mapping = self.mapping;
-        let converter = &mapping.converters[index];
-        let name = &mapping.table.columns()[index].name;
-        let zone = mapping.section.zone.as_deref().unwrap_or("UTC");
+    fn advice_for_date(&self, misfit: &Misfit, raw: &str, form: &ColumnReadOptions) -> String {
+        let index = misfit.index;
+        let converter = &self.converters[index];
+        let name = &self.table.columns()[index].name;
+        let zone = self.section.zone.as_deref().unwrap_or("UTC");
 
         let configured_unit =
             converter.form.unit().or(converter.unit(raw, ValueProducerKind::Generic).ok().flatten());
@@ -329,7 +344,7 @@ impl RowStep<'_, '_> {
         }
 
         // `as = "date"` would replace the unit, and `times` does not apply to the strings of JSON.
-        if has_unit_option && raw.starts_with('"') && mapping.section.text.is_none() {
+        if has_unit_option && raw.starts_with('"') && self.section.text.is_none() {
             return format!(
                 "accept the midnight of a time zone other than {zone}, set the option zone; any other time \
                  needs a timestamp column instead of {name}"
@@ -341,11 +356,8 @@ impl RowStep<'_, '_> {
             options += &format!(", and set times, the default unit of all columns, to {TIMESTAMP_UNITS}");
         }
 
-        let cell = row.cells[index].map(|cell| converter.untyped(cell, row.arena));
         let without_zone = ColumnReadOptions { reading: form.reading, zone: None };
-        if matches!(cell, Some(Value::Formatted { uses_zone: false, .. }))
-            || value::instant(raw, 6, &without_zone).is_err()
-        {
+        if misfit.ignores_zone || value::instant(raw, 6, &without_zone).is_err() {
             return format!("keep only the day of a local time, {options}");
         }
         format!(

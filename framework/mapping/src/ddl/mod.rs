@@ -11,6 +11,7 @@ pub(crate) mod generated_key;
 pub(crate) mod guess_marks;
 pub(crate) mod limits;
 mod members;
+mod misfit;
 mod missing;
 pub(crate) mod needed;
 mod new_columns;

@@ -3,11 +3,11 @@
 //! Invariant: the new type accepts the value, and every stored value becomes what its record would write to the
 //! new column. A widening also keeps the kind of type, so that the values sort and compare as before.
 
+use super::misfit::Misfit;
 use crate::declared::DeclaredColumn;
 use crate::dialect::capability::Class;
 use crate::dialect::types::ColumnType;
-use crate::route::step::RowStep;
-use crate::row::RowBuilder;
+use crate::map::mapping::Mapping;
 use crate::table::column::Cell;
 
 /// The length that is tried first for a column that needs one. An index has room for three such columns.
@@ -24,17 +24,17 @@ pub(super) struct TypeChange {
     pub(super) statement: Result<String, String>,
 }
 
-impl RowStep<'_, '_> {
-    /// Returns the change to a wider type of the same kind that accepts the row's value.
-    pub(super) fn widening(&self, row: &RowBuilder<'_>, index: usize) -> Option<TypeChange> {
-        let dialect = self.mapping.table_factory?.dialect;
-        let converter = &self.mapping.converters[index];
+impl Mapping {
+    /// Returns the change to a wider type of the same kind that accepts a value.
+    pub(super) fn widening(&self, misfit: &Misfit) -> Option<TypeChange> {
+        let (index, dialect) = (misfit.index, self.table_factory?.dialect);
+        let converter = &self.converters[index];
         let size = |type_name: &str| {
             let of = DeclaredColumn::new("", type_name, dialect).of;
             let (precision, scale): (i32, i32) = (of.number(0)?, of.number(1).unwrap_or(0));
             Some((precision - scale, scale))
         };
-        let old_type = &self.mapping.table.columns()[index].type_name;
+        let old_type = &self.table.columns()[index].type_name;
         let old_size = size(old_type);
 
         let mut types = match converter.class {
@@ -65,23 +65,21 @@ impl RowStep<'_, '_> {
         // A numeric type that the database lacks would be stored as text.
         types.retain(|of| *of == ColumnType::Text || of.name(dialect) != ColumnType::Text.name(dialect));
 
-        self.type_change(row, index, &types, "widen the column")
+        self.type_change(misfit, &types, "widen the column")
     }
 
-    /// Returns the change to another kind of type that accepts the row's value. Decimals, booleans and
+    /// Returns the change to another kind of type that accepts a value. Decimals, booleans and
     /// timestamps have none, because the database prints them differently than their records do.
-    pub(super) fn conversion(&self, row: &RowBuilder<'_>, index: usize) -> Option<TypeChange> {
-        let mapping = self.mapping;
-        let converter = &mapping.converters[index];
-        let (raw, form) = converter.json_and_form(row.cells[index]?, row.arena)?;
+    pub(super) fn conversion(&self, misfit: &Misfit) -> Option<TypeChange> {
+        let index = misfit.index;
+        let converter = &self.converters[index];
+        let (raw, form) = misfit.json()?;
 
         // Other tables may refer to a key, so it keeps its kind of type unless the sink manages the table.
-        let is_key = mapping.table.primary_key().contains(&mapping.table.columns()[index].name);
-        let is_stored_as_sent = !converter.translates_notation()
-            && form.reading.is_none()
-            && !mapping.merge.sums.contains(&index);
-        if (is_key && !mapping.section.manages()) || !is_stored_as_sent || converter.detail.element.is_some()
-        {
+        let is_key = self.table.primary_key().contains(&self.table.columns()[index].name);
+        let is_stored_as_sent =
+            !converter.translates_notation() && form.reading.is_none() && !self.merge.sums.contains(&index);
+        if (is_key && !self.section.manages()) || !is_stored_as_sent || converter.detail.element.is_some() {
             return None;
         }
 
@@ -94,38 +92,32 @@ impl RowStep<'_, '_> {
             Class::Text
                 if raw.starts_with(['{', '['])
                     && !is_key
-                    && mapping.table_factory?.dialect.ddl.converts_to_json =>
+                    && self.table_factory?.dialect.ddl.converts_to_json =>
             {
                 (ColumnType::Json, "convert the column to JSON, in which its strings have quotes")
             }
             _ => return None,
         };
-        self.type_change(row, index, &[of], purpose)
+        self.type_change(misfit, &[of], purpose)
     }
 
-    /// Returns the change to the first of these types that accepts the row's value.
-    fn type_change(
-        &self,
-        row: &RowBuilder<'_>,
-        index: usize,
-        types: &[ColumnType],
-        purpose: &str,
-    ) -> Option<TypeChange> {
-        let mapping = self.mapping;
-        let table_factory = mapping.table_factory?;
+    /// Returns the change to the first of these types that accepts a value.
+    fn type_change(&self, misfit: &Misfit, types: &[ColumnType], purpose: &str) -> Option<TypeChange> {
+        let index = misfit.index;
+        let table_factory = self.table_factory?;
         let dialect = table_factory.dialect;
         // The parameters of statements and expressions are not columns.
-        let column = mapping.real_table().columns().get(index).filter(|_| !mapping.is_statement())?;
-        let converter = &mapping.converters[index];
-        let (raw, form) = converter.json_and_form(row.cells[index]?, row.arena)?;
+        let column = self.real_table().columns().get(index).filter(|_| !self.is_statement())?;
+        let converter = &self.converters[index];
+        let (raw, form) = misfit.json()?;
         // Replacing a domain or another type of the user would drop its rules.
         if table_factory.table_with_column(&column.type_name).detail(0).is_parsed {
             return None;
         }
 
-        let key = mapping.table.primary_key();
+        let key = self.table.primary_key();
         let is_key = key.contains(&column.name);
-        let attributes = mapping.table.attributes(index);
+        let attributes = self.table.attributes(index);
         let mut lengths = vec![USUAL_LENGTH, dialect.types.key_characters];
         if is_key {
             lengths = vec![dialect.types.key_characters / key.len()];
@@ -145,10 +137,10 @@ impl RowStep<'_, '_> {
         let candidates = types.iter().flat_map(|of| names(of).into_iter().map(|name| (*of, name)));
         let (rank, (of, name)) = candidates.enumerate().find(|(_, (_, name))| {
             let table = table_factory.table_with_column(name);
-            table.encode(0, Cell::Json(raw), &form, &mut Vec::new()).is_ok()
+            table.encode(0, Cell::Json(raw), form, &mut Vec::new()).is_ok()
         })?;
 
-        let statement = mapping.type_change_statement(index, &name, of == ColumnType::Json)?;
+        let statement = self.type_change_statement(index, &name, of == ColumnType::Json)?;
         let purpose =
             match dialect.ddl.widening_caveat.filter(|_| statement.is_ok() && attributes.others.is_none()) {
                 Some(caveat) => format!("{purpose} ({caveat})"),

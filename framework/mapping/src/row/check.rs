@@ -214,19 +214,22 @@ impl<'b> RowBuilder<'b> {
     }
 
     /// Adds the errors in all other fields of the current row to one that was found, so that the user can fix
-    /// them together.
+    /// them together. Returns the columns whose cells cannot be encoded, if the row is readable.
     #[cold]
-    pub(crate) fn with_other_errors(
+    pub(super) fn add_other_errors(
         &self,
         step: &RowStep<'_, 'b>,
-        mut found: Box<BadRecord>,
-    ) -> Box<BadRecord> {
+        found: &mut BadRecord,
+    ) -> Vec<(usize, Reason)> {
         if !concerns_one_field(found.reason) {
-            return found;
+            return Vec::new();
         }
 
+        let mut unfit = Vec::new();
+        let errors = self.field_errors(step, |column, bad| unfit.push((column, bad.reason)));
+
         let mut messages = vec![std::mem::take(&mut found.message)];
-        for other in self.field_errors(step) {
+        for other in errors {
             if messages.len() == names::SHOWN {
                 messages.push("and more".to_owned());
                 break;
@@ -237,11 +240,16 @@ impl<'b> RowBuilder<'b> {
             }
         }
         found.message = messages.join("; ");
-        found
+        unfit
     }
 
-    /// Returns the error of each field of the current row. A delete needs only its key.
-    pub(super) fn field_errors(&self, step: &RowStep<'_, 'b>) -> Vec<BadRecord> {
+    /// Returns the error of each field of the current row. A delete needs only its key. `on_unfit` is called
+    /// for each column whose cell cannot be encoded.
+    pub(super) fn field_errors(
+        &self,
+        step: &RowStep<'_, 'b>,
+        mut on_unfit: impl FnMut(usize, &BadRecord),
+    ) -> Vec<BadRecord> {
         let (mapping, record) = (step.mapping, step.input.record);
         let mut errors = Vec::new();
 
@@ -253,9 +261,15 @@ impl<'b> RowBuilder<'b> {
             );
         }
 
-        errors.extend(
-            (0..self.cells.len()).filter_map(|column| self.encoded(step, column).err().map(|bad| *bad)),
-        );
+        let mut buffer = Vec::new();
+        for (column, cell) in self.cells.iter().enumerate() {
+            let Some(cell) = cell.as_ref().filter(|cell| !cell.is_null()) else { continue };
+            buffer.clear();
+            if let Err(bad) = self.encode_value(mapping, record, column, cell, &mut buffer) {
+                on_unfit(column, &bad);
+                errors.push(*bad);
+            }
+        }
         errors
     }
 }

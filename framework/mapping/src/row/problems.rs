@@ -104,7 +104,7 @@ impl<'b> RowBuilder<'b> {
         // After an error in this phase, the cells belong to an earlier row.
         let has_cells = errors.is_empty() || self.fill(step).is_ok();
         if has_cells && step.action != RowAction::Truncate {
-            for bad in self.field_errors(step) {
+            for bad in self.field_errors(step, |_, _| ()) {
                 if errors.iter().all(|known| known.column != bad.column) {
                     errors.push(bad);
                 }

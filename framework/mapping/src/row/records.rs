@@ -80,11 +80,16 @@ impl<'t, 'b> RecordReader<'t, 'b> {
 /// Adds to an error the other errors of its row, the position of the row, and the decision that has caused
 /// it or what would make a value fit.
 #[cold]
-fn complete_error<'b>(step: &RowStep<'_, 'b>, row: &RowBuilder<'b>, bad: Box<BadRecord>) -> Box<BadRecord> {
-    let mut bad = if step.action == RowAction::Write { row.with_other_errors(step, bad) } else { bad };
+fn complete_error<'b>(
+    step: &RowStep<'_, 'b>,
+    row: &RowBuilder<'b>,
+    mut bad: Box<BadRecord>,
+) -> Box<BadRecord> {
+    let unfit =
+        if step.action == RowAction::Write { row.add_other_errors(step, &mut bad) } else { Vec::new() };
     bad.message.extend(step.element.or(step.input.nth).map(|nth| format!(" (in the row at index {nth})")));
 
-    let Some(doubt) = step.input.doubt.cause_of(&bad) else { return step.with_advice(row, bad) };
+    let Some(doubt) = step.input.doubt.cause_of(&bad) else { return step.with_advice(row, bad, unfit) };
     bad.message += &format!(". This may follow from {}", doubt.message);
     bad.decision = bad.decision.or(doubt.decision);
     bad
