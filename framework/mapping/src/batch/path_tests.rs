@@ -223,6 +223,18 @@ proptest! {
         let bad = Vec::from_iter(together.bad.into_iter().filter(|(_, code, _)| *code != "missing_row"));
         prop_assert_eq!(bad, alone);
     }
+
+    #[test]
+    fn a_record_touches_the_same_rows_whatever_records_came_before_it(section in select(sections()), records in prop::collection::vec(sent(), 12)) {
+        let (_, mappings, batch) = mappings_and_batch(&section, &records, &[]);
+        schemas().serve(batch.parts());
+        let records = Vec::from_iter(batch.records());
+
+        for find in [SinkMappings::record_touches, SinkMappings::letter_touches] {
+            let alone = Vec::from_iter(records.chunks(1).flat_map(|record| find(&mappings, record)));
+            prop_assert_eq!(format!("{:?}", find(&mappings, &records)), format!("{alone:?}"));
+        }
+    }
 }
 
 #[test]

@@ -5,7 +5,7 @@
 
 use oncesink_engine::Record;
 
-use super::rows::row_with_key;
+use super::touches::row_with_key;
 use crate::batch::encode::SinkMappings;
 use crate::decode::arena::RecordArena;
 use crate::decode::document::DocumentDecoder;

@@ -15,4 +15,5 @@ mod notations;
 mod path_root;
 pub(crate) mod rows;
 pub(crate) mod summary;
+mod touches;
 mod zones;

@@ -124,7 +124,7 @@ impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
     }
 
     fn letter_touches(&self, letter: &Record<'_>) -> Option<Touches> {
-        Some(self.mappings.letter_touches(letter))
+        self.mappings.letter_touches(std::slice::from_ref(letter)).pop()
     }
 
     fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {
