@@ -37,6 +37,7 @@ pub(crate) mod structured;
 pub(crate) mod text;
 mod typed_object;
 pub(crate) mod unsupported;
+pub(crate) mod varying;
 
 pub(crate) use avro::BRANCH_FIELD;
 pub(crate) use connect::may_be_envelope;
