@@ -4,7 +4,7 @@
 //! Each run of rows gets its own statements, or goes into a [`Block`] with the runs beside it. [`cost`] says
 //! which is cheaper. A role that cannot run a block sends a statement for each run, or for each row.
 //!
-//! Invariant: the steps, their order and the generated IDs do not depend on the distance to the server.
+//! Invariant: the steps, their order and the rows that result do not depend on the distance to the server.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
@@ -14,7 +14,7 @@ use oncesink_sql::internal::sink::{BatchChanges, BatchSummary, Operation, add_lo
 use oncesink_sql::plan::{EqualKeys, RecordPosition, TopicMappings};
 
 use crate::block::{Block, BlockBuilder};
-use crate::catalog::Table;
+use crate::catalog::{Table, may_run_queries};
 use crate::changes::{Run, Step};
 use crate::cost::{self, IMPOSSIBLE, Prices};
 use crate::parameter_types::ParameterTypes;
@@ -202,9 +202,13 @@ fn choose_statements(
 
     let is_short_batch =
         runs.iter().filter(|run| run.step.operation != Operation::Lock).count() <= SHORT_BATCH_RUNS;
-    let are_required = Vec::from_iter(runs.iter().map(|run| needs_statement(run, attempt, is_short_batch)));
-    for (cost, _) in costs.iter_mut().zip(&are_required).filter(|(_, is_required)| **is_required) {
-        cost.in_block = IMPOSSIBLE;
+    let ways = Vec::from_iter(runs.iter().map(|run| required_way(run, attempt, is_short_batch)));
+    for (cost, way) in costs.iter_mut().zip(&ways) {
+        match way {
+            Some(Way::Statements) => cost.in_block = IMPOSSIBLE,
+            Some(Way::Block) => cost.alone = IMPOSSIBLE,
+            None => {}
+        }
     }
 
     let mut built = Vec::from_iter(runs.iter().map(|_| None));
@@ -217,8 +221,9 @@ fn choose_statements(
                 continue;
             }
 
-            if are_required[nth] || admit_columns(run) {
-                built[nth] = statement::for_run(run, are_required[nth]);
+            let is_required = ways[nth] == Some(Way::Statements);
+            if is_required || admit_columns(run) {
+                built[nth] = statement::for_run(run, is_required);
             }
             let cost = &mut costs[nth];
             let estimate = cost.alone;
@@ -239,16 +244,31 @@ fn choose_statements(
     }
 }
 
-/// Returns whether a run gets statements whatever they cost, if it can have any.
-///
-/// A statement can leave gaps in a sequence where a block would not. The distance must not change an ID, so
-/// only the shape of the batch decides whether that is accepted.
-fn needs_statement(run: &Run<'_>, attempt: Attempt, is_short_batch: bool) -> bool {
-    let accepts_gaps = || run.rows.len() >= LARGE_GROUP_ROWS || (is_short_batch && admit_columns(run));
+#[derive(Clone, Copy, PartialEq)]
+enum Way {
+    /// The run gets statements if it can have any.
+    Statements,
+    Block,
+}
 
-    run.step.table_changes.table.lacks_plpgsql
-        || (attempt != Attempt::First && statement::is_self_referential(run))
-        || (statement::has_sequences_to_spare(run) && accepts_gaps())
+/// Returns how a run is written whatever that costs, if the way can change its result.
+///
+/// A statement can leave gaps in a sequence where a block would not, and a user's query sees other rows in it.
+/// The distance must not change a row, so only the shape of the batch decides for such a run.
+fn required_way(run: &Run<'_>, attempt: Attempt, is_short_batch: bool) -> Option<Way> {
+    let table = &*run.step.table_changes.table;
+    let suits_statements = || run.rows.len() >= LARGE_GROUP_ROWS || (is_short_batch && admit_columns(run));
+    // Such rows can be valid together although each one alone is not.
+    let is_checked_together =
+        statement::is_self_referential(run) || (table.has_deferrable_index && run.rows.len() > 1);
+
+    if table.lacks_plpgsql || (attempt != Attempt::First && is_checked_together) {
+        Some(Way::Statements)
+    } else if run.step.operation != Operation::Lock && (is_checked_together || may_run_queries(table)) {
+        Some(if suits_statements() { Way::Statements } else { Way::Block })
+    } else {
+        (statement::has_sequences_to_spare(run) && suits_statements()).then_some(Way::Statements)
+    }
 }
 
 /// Returns the distinct statements whose parameters these runs send.

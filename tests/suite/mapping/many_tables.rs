@@ -243,3 +243,60 @@ async fn the_distance_changes_no_generated_id() {
         }
     }
 }
+
+/// Writes the rows `(id, n)` to `t0`, and one row to each of the other tables. Returns the number of bad records.
+async fn upsert_beside_others(
+    schema: &Schema,
+    tables: usize,
+    rows: &[(i32, i32)],
+    distance: Distance,
+) -> usize {
+    let topics = std::collections::BTreeSet::from_iter((0..tables).map(|table| format!("t{table}")));
+    let message = |topic: &str, (id, n): (i32, i32)| Message {
+        place: TopicPartition::new(topic, 0),
+        key: String::new(),
+        value: Some(format!(r#"{{"id":{id},"n":{n}}}"#)),
+        header: None,
+    };
+    let others = topics.iter().skip(1).map(|topic| message(topic, (1, 1)));
+    let messages = Vec::from_iter(rows.iter().map(|row| message("t0", *row)).chain(others));
+
+    let mappings = "table = { mode = 'upsert', key_from = 'value', delete = 'none' }";
+    let settings = Settings { url: schema.url(), is_pooled: false, mappings, topics, partitions: 1 };
+    crate::harness::writer::migrate(schema.url()).await;
+    let written = Writer::connect_at(&settings, distance).await.unwrap().write(&messages).await.unwrap();
+    written.concat().iter().flat_map(Part::bad_records).count()
+}
+
+#[tokio::test]
+async fn rows_that_swap_a_deferrable_value_are_written_at_any_distance() {
+    for (tables, distance) in [(3, Distance::Far), (6, Distance::Far), (6, Distance::Near)] {
+        let schema = Schema::make("many_tables").await;
+        Tables::create(&schema, tables).await;
+        schema
+            .execute("ALTER TABLE t0 ADD UNIQUE (n) DEFERRABLE; INSERT INTO t0 VALUES (1, 2), (2, 1)")
+            .await;
+
+        assert_eq!(upsert_beside_others(&schema, tables, &[(1, 1), (2, 2)], distance).await, 0, "{tables}");
+        assert_eq!(schema.texts("SELECT n::text FROM t0 ORDER BY id").await, ["1", "2"]);
+    }
+}
+
+/// A stable function does not see the rows of its own statement.
+#[tokio::test]
+async fn the_distance_changes_no_default_that_reads_its_table() {
+    for (tables, expected) in [(3, ["0", "0"]), (6, ["0", "1"])] {
+        for distance in [Distance::Near, Distance::Far] {
+            let schema = Schema::make("many_tables").await;
+            Tables::create(&schema, tables).await;
+            let default = "CREATE FUNCTION earlier() RETURNS bigint STABLE LANGUAGE plpgsql
+                               AS 'BEGIN RETURN (SELECT count(*) FROM t0); END';
+                           ALTER TABLE t0 ADD COLUMN earlier bigint DEFAULT earlier()";
+            schema.execute(default).await;
+
+            assert_eq!(upsert_beside_others(&schema, tables, &[(1, 1), (2, 2)], distance).await, 0);
+            let found = schema.texts("SELECT earlier::text FROM t0 ORDER BY id").await;
+            assert_eq!(found, expected, "{tables} tables, {distance:?}");
+        }
+    }
+}

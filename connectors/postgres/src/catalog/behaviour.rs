@@ -56,6 +56,7 @@ const BEHAVIOUR: &str = r#"
                           WHERE i.indrelid = $1 AND NOT i.indisunique AND i.indisvalid AND i.indpred IS NULL
                             AND (SELECT (SELECT m.amname FROM pg_catalog.pg_am m WHERE m.oid = x.relam)
                                    FROM pg_catalog.pg_class x WHERE x.oid = i.indexrelid) IN ('btree', 'hash')))::text AS other_indexes,
+           EXISTS (SELECT FROM indexes WHERE NOT indimmediate) AS has_deferrable_index,
            EXISTS (SELECT FROM defaults WHERE attidentity <> '' OR sql LIKE '%nextval(%') AS has_sequences,
            ARRAY(SELECT c.relname::text FROM pg_catalog.pg_class c
                   WHERE c.oid = ANY (ARRAY(SELECT confrelid FROM constraints WHERE contype = 'f' AND NOT $2))) AS parents"#;
@@ -73,6 +74,7 @@ pub(super) async fn read(tx: &mut Tx, table: &mut Table, mut rules: NewRowRules)
         .bind(tx.is_replica());
     let row = query.fetch_one(tx.sql()).await?;
 
+    table.has_deferrable_index = row.try_get("has_deferrable_index")?;
     let behaviour = &mut table.behaviour;
     behaviour.parents = row.try_get("parents")?;
     behaviour.other_indexes = serde_json::from_str(row.try_get("other_indexes")?)

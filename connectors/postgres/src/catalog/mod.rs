@@ -125,6 +125,8 @@ pub struct Table {
     pub(crate) primary: Vec<String>,
     /// The columns of each unique index that is not partial, deferrable or on an expression.
     pub(crate) unique: Vec<Vec<String>>,
+    /// Whether a unique index or an exclusion constraint is checked only at the end of a statement, or later.
+    pub(crate) has_deferrable_index: bool,
     /// All indexes on which an insert can conflict. They are read only for a table that has sequences.
     pub(crate) conflict_indexes: Vec<ConflictIndex>,
     /// The partition key, which limits the unique indexes that the table can have.
