@@ -22,6 +22,8 @@ pub(crate) struct RowSource {
     parameters: Vec<BinaryParameter>,
     /// If the rows are looked up in a partitioned table, the condition that finds them there.
     partitioned_key: Option<String>,
+    /// Whether the rows are looked up in a table that has partitions or other children.
+    searches_children: bool,
 }
 
 impl RowSource {
@@ -56,18 +58,31 @@ impl RowSource {
                 append_cell(cell, &mut array.bytes);
             }
         }
-        Self { lists: vec![selected.join(", ")], has_arrays: true, parameters, partitioned_key: None }
+        Self {
+            lists: vec![selected.join(", ")],
+            has_arrays: true,
+            parameters,
+            partitioned_key: None,
+            searches_children: false,
+        }
     }
 
-    /// Does the same as [`Self::new`] for a statement that finds the stored row of each key.
+    /// Does the same as [`Self::new`] for a statement that searches the table.
+    pub(super) fn of_keys(table: &Table, rows: &[StepRow<'_>], columns: &[usize]) -> Self {
+        let searches_children = table.has_children || table.partition_count > 0;
+        Self { searches_children, ..Self::new(table, rows, columns) }
+    }
+
+    /// Does the same as [`Self::of_keys`], and lets each key of a partitioned table select its partition.
     pub(super) fn for_lookup(
         table_changes: &TableChanges,
         rows: &[StepRow<'_>],
         columns: &[usize],
         form: partitioned::LookupForm,
     ) -> Self {
-        let mut source = Self::new(&table_changes.table, rows, columns);
-        if table_changes.table.finds_partition_of(&table_changes.key) {
+        let table = &*table_changes.table;
+        let mut source = Self::of_keys(table, rows, columns);
+        if table.finds_partition_of(&table_changes.key) {
             source.partitioned_key =
                 Some(partitioned::same_key(table_changes, rows, form, &mut source.parameters));
         }
@@ -96,7 +111,7 @@ impl RowSource {
             });
             lists.push(Vec::from_iter(values).join(", "));
         }
-        Self { lists, has_arrays: false, parameters, partitioned_key: None }
+        Self { lists, has_arrays: false, parameters, partitioned_key: None, searches_children: false }
     }
 
     /// Returns the SQL of the FROM item, without an alias.
@@ -122,8 +137,8 @@ impl RowSource {
 
     /// Combines this SQL with the source's parameters.
     pub(crate) fn bound(self, sql: String) -> BoundStatement {
-        // A plan that is reused has to include all partitions.
-        let is_reusable = self.has_arrays && self.partitioned_key.is_none();
+        // A plan that is reused has to include all children, and is not renewed when they grow.
+        let is_reusable = self.has_arrays && self.partitioned_key.is_none() && !self.searches_children;
         let prepared = if is_reusable { StatementReuse::Named } else { StatementReuse::Once };
         BoundStatement { sql, parameters: self.parameters, prepared }
     }

@@ -27,7 +27,7 @@ pub(super) fn deletes(run: &Run<'_>) -> Vec<WriteStatement> {
         && let Some(is_listed) = is_listed(run, column)
     {
         let sql = format!("DELETE FROM {} AS t WHERE {is_listed}", table.stored_rows());
-        return vec![WriteStatement::Bound(RowSource::new(table, run.rows, &run.columns).bound(sql))];
+        return vec![WriteStatement::Bound(RowSource::of_keys(table, run.rows, &run.columns).bound(sql))];
     }
     joined(run, &format!("DELETE FROM {} AS t USING", table.stored_rows()))
 }
