@@ -204,11 +204,12 @@ impl SinkFacts for RedisSink {
         self.mappings(topic).iter().any(|mapping| mapping.command.accumulates())
     }
 
-    fn letter_touches(&self, letter: &Record<'_>) -> Option<Touches> {
-        Some(match self.touches(letter) {
+    fn letter_touches(&self, letters: &[Record<'_>]) -> Option<Vec<Touches>> {
+        let touches = letters.iter().map(|letter| match self.touches(letter) {
             Touches::Unknown => Touches::Unreadable(None),
             touches => touches,
-        })
+        });
+        Some(touches.collect())
     }
 
     fn deletes(&self, topic: &str) -> bool {

@@ -123,8 +123,12 @@ impl<D: Database, C: TableSinkConfig> SinkFacts for TableSink<D, C> {
         self.names_for(topic, table).next().is_some()
     }
 
-    fn letter_touches(&self, letter: &Record<'_>) -> Option<Touches> {
-        self.mappings.letter_touches(std::slice::from_ref(letter)).pop()
+    fn record_touches(&self, records: &[Record<'_>]) -> Option<Vec<Touches>> {
+        Some(self.mappings.record_touches(records))
+    }
+
+    fn letter_touches(&self, letters: &[Record<'_>]) -> Option<Vec<Touches>> {
+        Some(self.mappings.letter_touches(letters))
     }
 
     fn has_row_key_only_in_value(&self, record: &Record<'_>) -> bool {

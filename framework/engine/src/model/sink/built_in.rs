@@ -35,11 +35,18 @@ pub trait SinkFacts: Send + Sync {
         false
     }
 
-    /// Does the same as [`touches`](crate::Sink::touches) for a dead letter, which has never been written.
-    /// Only the current configuration therefore matters, and not what another one may have done with the
-    /// record. Returns `None` if that makes no difference.
-    fn letter_touches(&self, letter: &Record<'_>) -> Option<Touches> {
-        let _ = letter;
+    /// Returns [`touches`](crate::Sink::touches) for each of these records, or `None` if asking for one at a
+    /// time is as fast.
+    fn record_touches(&self, records: &[Record<'_>]) -> Option<Vec<Touches>> {
+        let _ = records;
+        None
+    }
+
+    /// Returns [`touches`](crate::Sink::touches) for each of these dead letters, which have never been
+    /// written. Only the current configuration therefore matters, and not what another one may have done with
+    /// a record. Returns `None` if that makes no difference.
+    fn letter_touches(&self, letters: &[Record<'_>]) -> Option<Vec<Touches>> {
+        let _ = letters;
         None
     }
 

@@ -111,8 +111,9 @@ impl DeadLetterReplay<'_> {
 
         for offsets in self.batches(letters) {
             let part = self.records(&attempt.place, &offsets).await?;
-            let answers =
-                self.ask(&part, |letter| attempt.sink.facts().has_row_key_only_in_value(letter)).await?;
+            let is_only_in_value =
+                |letter: &Record<'_>| attempt.sink.facts().has_row_key_only_in_value(letter);
+            let answers = self.ask(&part, |letters| letters.iter().map(is_only_in_value).collect()).await?;
             for (letter, _) in part.records().zip(answers).filter(|(_, is_only_in_value)| *is_only_in_value) {
                 attempt.order.expect_whole_log(letter.offset());
             }
@@ -232,25 +233,38 @@ impl DeadLetterReplay<'_> {
     }
 
     async fn touches(&self, sink: &dyn OpenSink, part: &Part) -> Result<Vec<Touches>, Failure> {
-        let touches = |record: &Record<'_>| {
-            let touches = sink.touches(record);
-            if record.header_error().is_some() { Touches::Unreadable(None) } else { touches }
-        };
-        self.ask(part, touches).await
+        self.ask(part, |records| {
+            let mut touches =
+                sink.facts().record_touches(records).unwrap_or_else(|| touches_of_each(sink, records));
+            for (touches, _) in
+                touches.iter_mut().zip(records).filter(|(_, record)| record.header_error().is_some())
+            {
+                *touches = Touches::Unreadable(None);
+            }
+            touches
+        })
+        .await
     }
 
     async fn letter_touches(&self, sink: &dyn OpenSink, part: &Part) -> Result<Vec<Touches>, Failure> {
-        self.ask(part, |letter| sink.facts().letter_touches(letter).unwrap_or_else(|| sink.touches(letter)))
-            .await
+        self.ask(part, |letters| {
+            sink.facts().letter_touches(letters).unwrap_or_else(|| touches_of_each(sink, letters))
+        })
+        .await
     }
 
-    /// Asks the sink about each record, and fetches the schemas that it needs for that.
+    /// Asks the sink about all records, and fetches the schemas that it needs for that. There is one answer
+    /// for each record.
     async fn ask<T: Send>(
         &self,
         part: &Part,
-        question: impl Fn(&Record<'_>) -> T + Send + Sync,
+        question: impl Fn(&[Record<'_>]) -> Vec<T> + Send + Sync,
     ) -> Result<Vec<T>, Failure> {
         let records: Vec<Record<'_>> = part.records().collect();
-        self.schemas.answer(&records, || records.iter().map(&question).collect()).await
+        self.schemas.answer(&records, || question(&records)).await
     }
+}
+
+fn touches_of_each(sink: &dyn OpenSink, records: &[Record<'_>]) -> Vec<Touches> {
+    records.iter().map(|record| sink.touches(record)).collect()
 }
