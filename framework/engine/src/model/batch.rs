@@ -368,6 +368,8 @@ pub struct Batch {
     pub(crate) last_encoding: Option<EncodingResult>,
     /// Whether the writer is searching this batch for bad records.
     suspected: bool,
+    /// See [`Batch::allows_deferred_advice`].
+    pub(crate) allows_deferred_advice: bool,
     /// The work that the last successful write has registered.
     after_commit: Mutex<Vec<AfterCommit>>,
     /// The columns that were added for these records, until the writer has reported them.
@@ -383,6 +385,7 @@ impl Batch {
             encoded: Encoded::default(),
             last_encoding: None,
             suspected: false,
+            allows_deferred_advice: false,
             after_commit: Mutex::default(),
             added_columns: Vec::new(),
         }
@@ -396,6 +399,13 @@ impl Batch {
     /// Returns whether the last encoding found bad records.
     pub(crate) fn encoding_failed(&self) -> bool {
         self.last_encoding.as_ref().is_some_and(|encoding| encoding.verdict.is_err())
+    }
+
+    /// Returns whether the sink may [defer](BadRecord::defer_advice) the advice for the bad records that it
+    /// finds while it encodes this batch.
+    #[doc(hidden)]
+    pub fn allows_deferred_advice(&self) -> bool {
+        self.allows_deferred_advice
     }
 
     /// Sets the work that runs if this write is committed, and returns the earlier work.

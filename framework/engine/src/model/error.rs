@@ -7,6 +7,7 @@ use std::fmt;
 
 use crate::model::commit_refusal::CommitRefusal;
 use crate::model::decision::Decision;
+use crate::model::deferred_advice::DeferredAdvice;
 pub use crate::model::reason::Reason;
 use crate::model::record::TopicPartition;
 use crate::model::suspicion::Suspicion;
@@ -317,6 +318,8 @@ pub struct BadRecord {
     pub decision: Option<Decision>,
     /// The position in the message at which the advice on values begins.
     pub(crate) advice_start: Option<usize>,
+    /// The advice that belongs at that position, if the message does not have it.
+    pub(crate) deferred_advice: Option<DeferredAdvice>,
 }
 
 impl BadRecord {
@@ -345,6 +348,7 @@ impl BadRecord {
             column: None,
             decision: None,
             advice_start: None,
+            deferred_advice: None,
         }
     }
 
@@ -379,7 +383,7 @@ impl BadRecord {
 
 impl fmt::Display for BadRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}@{}: {}", self.place, self.offset, self.message)
+        write!(f, "{}@{}: {}", self.place, self.offset, self.shown_message())
     }
 }
 

@@ -7,6 +7,7 @@ pub(crate) mod commit_refusal;
 pub mod custom_sink;
 pub(crate) mod dead_letter;
 pub(crate) mod decision;
+pub(crate) mod deferred_advice;
 pub(crate) mod diagnostic;
 pub(crate) mod error;
 pub(crate) mod hazards;

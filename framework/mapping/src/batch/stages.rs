@@ -111,6 +111,8 @@ pub(crate) struct StageBuilder<'m> {
     /// sinks do that, because the update is valid if the database rejects the delete. Otherwise the update is
     /// a bad record at once.
     leaves_missing_rows_to_database: bool,
+    /// See [`Batch::allows_deferred_advice`].
+    defers_advice: bool,
     /// The keys that the database treats as equal, although their bytes differ.
     equal_keys: &'m EqualKeys,
 
@@ -152,6 +154,7 @@ impl<'m> StageBuilder<'m> {
         Self {
             staging,
             leaves_missing_rows_to_database: mappings.leaves_missing_rows_to_database,
+            defers_advice: batch.allows_deferred_advice(),
             equal_keys,
             current: CurrentStage::new(mappings.targets().len(), batch.bytes()),
             finished: Vec::new(),
@@ -197,6 +200,7 @@ impl<'m> StageBuilder<'m> {
     ) -> bool {
         let arena = RecordArena::default();
         let mut reader = RecordReader::new(topic, &arena);
+        reader.defers_advice = self.defers_advice;
         let mut unknown_fields = UnknownFieldCounter::default();
 
         while !arena.is_full() {

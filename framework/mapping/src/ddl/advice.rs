@@ -4,6 +4,7 @@
 //! Invariant: in a script, only a widening is a statement. All other advice is a comment.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use oncesink_engine::{BadRecord, Reason};
 
@@ -21,6 +22,7 @@ use crate::map::key_advice::MERGES_EQUAL_KEYS;
 use crate::map::mapping::Mapping;
 use crate::map::source::ColumnSource;
 use crate::route::step::{RowAction, RowStep};
+use crate::route::topic::TableRoute;
 use crate::row::RowBuilder;
 use crate::table::behaviour::is_numbered;
 use crate::value::{self, ColumnReadOptions, TIMESTAMP_UNITS};
@@ -131,13 +133,15 @@ impl ColumnAdvice {
 
 impl RowStep<'_, '_> {
     /// Appends advice to the message of a record that is bad because of a value. If its error covers all
-    /// fields of the row, `unfit` lists the columns whose cells cannot be encoded.
+    /// fields of the row, `unfit` lists the columns whose cells cannot be encoded. If the caller
+    /// `defers`, the advice is composed only if the message is shown.
     #[cold]
     pub(crate) fn with_advice(
         &self,
         row: &RowBuilder<'_>,
         mut bad: Box<BadRecord>,
         mut unfit: Vec<(usize, Reason)>,
+        defers: bool,
     ) -> Box<BadRecord> {
         self.complete_cause(&mut bad);
 
@@ -148,9 +152,18 @@ impl RowStep<'_, '_> {
         }
 
         let misfits = unfit.into_iter().filter_map(|(index, reason)| self.misfit(row, index, reason));
-        let advice = self.mapping.compose_advice(&Vec::from_iter(misfits));
-        if !advice.is_empty() {
-            bad.append_advice(&advice);
+        let misfits = Vec::from_iter(misfits);
+        match &self.input.topic.sections[self.section] {
+            TableRoute::Write(mapping) if defers && !misfits.is_empty() => {
+                let mapping = Arc::clone(mapping);
+                bad.defer_advice(move || mapping.compose_advice(&misfits));
+            }
+            _ => {
+                let advice = self.mapping.compose_advice(&misfits);
+                if !advice.is_empty() {
+                    bad.append_advice(&advice);
+                }
+            }
         }
         self.suggest_own_mapping(&mut bad);
         bad

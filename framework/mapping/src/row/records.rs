@@ -19,6 +19,8 @@ pub(crate) struct RecordReader<'t, 'b> {
     pub(super) arena: &'b RecordArena,
     /// The builder for each table mapping, once that has taken a record.
     pub(super) builders: Vec<Option<RowBuilder<'b>>>,
+    /// Whether the advice in an error is composed only if its message is shown. The caller sets this.
+    pub(crate) defers_advice: bool,
 }
 
 impl<'t, 'b> RecordReader<'t, 'b> {
@@ -27,6 +29,7 @@ impl<'t, 'b> RecordReader<'t, 'b> {
             router: RecordRouter::new(topic, arena),
             arena,
             builders: topic.sections.iter().map(|_| None).collect(),
+            defers_advice: false,
         }
     }
 
@@ -48,9 +51,9 @@ impl<'t, 'b> RecordReader<'t, 'b> {
 
             let row =
                 self.builders[step.section].get_or_insert_with(|| RowBuilder::new(step.mapping, self.arena));
-            row.build(step).map_err(|bad| complete_error(step, row, bad))?;
+            row.build(step).map_err(|bad| complete_error(step, row, bad, self.defers_advice))?;
             step.check_unread_fields(row.partly_read())?;
-            take(step, row).map_err(|bad| complete_error(step, row, bad))?;
+            take(step, row).map_err(|bad| complete_error(step, row, bad, self.defers_advice))?;
 
             if step.element.or(step.input.nth).is_some_and(|nth| nth > 0) {
                 // The key and the headers count too, because they are searched again for each of several
@@ -89,7 +92,9 @@ fn complete_error<'b>(
         if step.action == RowAction::Write { row.add_other_errors(step, &mut bad) } else { Vec::new() };
     bad.message.extend(step.element.or(step.input.nth).map(|nth| format!(" (in the row at index {nth})")));
 
-    let Some(doubt) = step.input.doubt.cause_of(&bad) else { return step.with_advice(row, bad, unfit) };
+    let Some(doubt) = step.input.doubt.cause_of(&bad) else {
+        return step.with_advice(row, bad, unfit, defers_advice);
+    };
     bad.message += &format!(". This may follow from {}", doubt.message);
     bad.decision = bad.decision.or(doubt.decision);
     bad

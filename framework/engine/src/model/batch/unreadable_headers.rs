@@ -96,17 +96,16 @@ impl BadRecord {
     /// Adds that this record cannot become a dead letter, which would lack its unreadable headers.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_unsaved_headers(self) -> Self {
+    pub fn with_unsaved_headers(mut self) -> Self {
         if self.reason == Reason::UnreadableHeaders {
             return self;
         }
 
         // The original message comes last, because summaries cut it off where its advice begins.
-        let message = format!(
-            "{CAUSE}, so it cannot be kept as a dead letter. To continue, skip it or correct this: {}",
-            self.message
-        );
-        Self { reason: Reason::UnreadableHeaders, message, ..self }
+        self.prepend(&format!(
+            "{CAUSE}, so it cannot be kept as a dead letter. To continue, skip it or correct this: "
+        ));
+        Self { reason: Reason::UnreadableHeaders, ..self }
     }
 }
 

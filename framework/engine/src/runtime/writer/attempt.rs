@@ -66,6 +66,9 @@ impl OpenedSink {
             return self.remember_verdict(batch, Err(records));
         }
 
+        // A custom sink may read or rewrite the messages that it gets from its table mappings.
+        batch.allows_deferred_advice = self.sink.connector().is_built_in();
+
         // An uncaught panic on the writer's thread would end more than this sink, and would not name the
         // connector.
         let encoding = AssertUnwindSafe(|| self.sink.encode(batch));

@@ -70,7 +70,7 @@ fn line(policy: OnBadRecord, bad: &BadRecord) {
         "{}@{} {what}: {}",
         bad.place,
         bad.offset,
-        bad.message
+        bad.shown_message()
     );
 }
 

@@ -86,13 +86,13 @@ fn report_read_error(place: &TopicPartition, reason: &str, live: &LiveSink) {
 
 /// Reports a record that is retried. Its reason in the offsets table allows `skip`.
 fn report_retried_record(bad: &BadRecord, sink_name: &str, live: &LiveSink) {
-    let BadRecord { place, offset, message, .. } = bad;
+    let (BadRecord { place, offset, .. }, message) = (bad, bad.shown_message());
     let skip = command_hints::command(format!("skip {sink_name} {place} --expect {offset} --reason \"...\""));
     let outlook = format!(". The sink keeps trying. To skip the record, which loses it, run: {skip}");
 
     // Many partitions can wait for one table, and `status` combines them only if their reasons are equal.
     let (reason, outlook) = match bad.reason {
-        Reason::MissingTable => (waiting_for_table_at(*offset) + message, outlook),
+        Reason::MissingTable => (waiting_for_table_at(*offset) + &message, outlook),
         _ => (format!("{}{message}{outlook}", waiting_at(*offset)), String::new()),
     };
     live.raise_stall(place.into(), StallCause::Table, &format!("offset {offset}"), &reason, &outlook);

@@ -167,7 +167,7 @@ impl<S: Store> Supervisor<S> {
     /// Starts the wait of a record whose foreign key refers to a missing row. Its partition leaves the writer
     /// in the meantime, so that the row can arrive.
     fn start_foreign_key_wait(&mut self, bad: &BadRecord, read: i64) {
-        let BadRecord { place, offset, message, .. } = bad;
+        let (BadRecord { place, offset, .. }, message) = (bad, bad.shown_message());
         self.foreign_key_waits.record_missing_row(place, *offset, read, Instant::now());
 
         let wait = show_duration(self.settings.foreign_key_wait);

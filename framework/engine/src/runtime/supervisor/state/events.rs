@@ -132,7 +132,7 @@ impl PartitionHalt {
              the first unhandled one is at offset {}: {}. Fix the table, the configuration or the producer",
             bad.code(),
             bad.offset,
-            bad.message
+            bad.shown_message()
         );
         Self { category: HaltCategory::TooManyBadRecords, ..Self::in_place(reason) }
     }

@@ -96,7 +96,7 @@ impl PartitionMachine {
                 AfterRelease::Halt(PartitionHalt::too_many_bad_records(&bad, records))
             }
             GiveUpReason::Stopped { bad, leader_epoch } => {
-                AfterRelease::Halt(PartitionHalt::at_bad_record(bad.message, leader_epoch))
+                AfterRelease::Halt(PartitionHalt::at_bad_record(bad.shown_message(), leader_epoch))
             }
         };
 
