@@ -173,6 +173,7 @@ pub struct EndedAttempt {
 impl WriteAttempt {
     /// Tries to write the batch, on the previous attempt's `connection` if that is still usable.
     pub async fn run(mut self, mut connection: Option<SinkConnection>) -> EndedAttempt {
+        let mut is_repeated = false;
         loop {
             let (outcome, reopening);
             (outcome, reopening, connection) = match self.prepare_connection(connection).await {
@@ -193,7 +194,10 @@ impl WriteAttempt {
                     reopening: reopening.for_new_failure(),
                 };
             }
-            self.reopening = reopening;
+
+            // One change, such as a renamed type, can outdate many tables, and each failure names only one.
+            self.reopening = if is_repeated { reopening.with_tables_of(&self.batch) } else { reopening };
+            is_repeated = true;
             self.batch.forget_encoding();
         }
     }

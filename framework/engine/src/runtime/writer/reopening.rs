@@ -52,6 +52,13 @@ impl Reopening {
         matches!(self, Self::Doubted { sink, tables } if !sink.has_reread(tables))
     }
 
+    /// Also doubts all tables of a batch.
+    pub(super) fn with_tables_of(self, batch: &Batch) -> Self {
+        let Self::Doubted { sink, tables } = self else { return self };
+        let of_batch = sink.sink.facts().tables_of(&Vec::from_iter(batch.records()));
+        Self::of(&sink, of_batch.map(|of_batch| &of_batch | &tables))
+    }
+
     /// Makes this the first reopening after a new failure, for which no table has been read yet.
     pub(super) fn for_new_failure(mut self) -> Self {
         if let Self::Doubted { sink, .. } = &mut self {
