@@ -78,7 +78,8 @@ impl<'t, 'b> TouchReader<'t, 'b> {
             return rows.into_touches();
         }
 
-        // The record may have been written with another table or configuration. Its key may still name the rows.
+        // The record may have been written with another table or configuration. Its key may still name the
+        // rows.
         let mut rows = TouchedRows::new(&mut self.builders, self.arena);
         let is_known = self.topic.mappings().all(has_key_outside_value)
             && self.router.route_key(record, &mut |step| rows.add(step)).is_ok();

@@ -87,6 +87,7 @@ fn complete_error<'b>(
     step: &RowStep<'_, 'b>,
     row: &RowBuilder<'b>,
     mut bad: Box<BadRecord>,
+    defers_advice: bool,
 ) -> Box<BadRecord> {
     let unfit =
         if step.action == RowAction::Write { row.add_other_errors(step, &mut bad) } else { Vec::new() };
