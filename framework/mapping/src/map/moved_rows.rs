@@ -24,7 +24,7 @@ impl Mapping {
         let applies_tombstones = self.tombstones == TombstonePolicy::Delete && !self.ignores_tombstones();
         self.section.is_copy()
             // The command `del` of Redis finds its key as an upsert does, but stores nothing.
-            && self.overwrites
+            && (self.overwrites || !self.is_selection())
             && (self.section.moved_rows.is_some() || self.applies_delete_events() || applies_tombstones)
     }
 
