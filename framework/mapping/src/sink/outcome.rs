@@ -113,9 +113,21 @@ impl<T: Table> BatchSummary<T> {
     /// Returns the records whose lookups have found a row.
     fn records_with_rows(&self, batch: &Batch, missing: &[MissingRow]) -> Vec<BadRecord> {
         let flat = |(index, record): &MissingRow| (*index, record.part, record.offset);
-        let missing: HashSet<_> = missing.iter().map(flat).collect();
-        let found = self.lookups.iter().filter(|(lookup, _)| !missing.contains(&flat(lookup)));
-        let found: HashMap<_, _> = found
+        let mut missing_rows = HashMap::<_, usize>::new();
+        missing.iter().for_each(|row| *missing_rows.entry(flat(row)).or_default() += 1);
+
+        // A record with several rows has a lookup for each, and each missing row answers only one of them.
+        let is_found = |(lookup, _): &&(MissingRow, Decision)| match missing_rows.get_mut(&flat(lookup)) {
+            Some(count @ 1..) => {
+                *count -= 1;
+                false
+            }
+            _ => true,
+        };
+        let found: HashMap<_, _> = self
+            .lookups
+            .iter()
+            .filter(is_found)
             .map(|((index, record), decision)| ((record.part, record.offset), (*index, *decision)))
             .collect();
 

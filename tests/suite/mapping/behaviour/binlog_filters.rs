@@ -69,7 +69,7 @@ fn maxwell_row_leaves_the_filter() -> Case {
 /// In the third event, row 2 leaves the filter under a new key, and row 3 then takes its old one.
 fn each_row_of_canal_is_tested() -> Case {
     let records = [
-        canal("INSERT", 1, &[(1, "eu"), (9, "us")], "null"),
+        canal("INSERT", 1, &[(1, "eu"), (9, "us"), (7, "ca")], "null"),
         canal("INSERT", 2, &[(8, "us"), (2, "eu"), (3, "eu"), (4, "eu"), (6, "eu")], "null"),
         canal("UPDATE", 3, &[(5, "us"), (2, "eu")], r#"[{"id":2,"region":"eu"},{"id":3}]"#),
         canal("DELETE", 4, &[(9, "us"), (4, "eu")], "null"),
