@@ -21,6 +21,7 @@ use crate::decode::schema::Schema;
 use crate::map::mapping::{Mapping, UnknownFieldPolicy};
 use crate::map::projection::Projection;
 use crate::map::source::ColumnSource;
+use crate::value::Value;
 
 /// The result of processing one record.
 pub(crate) type RecordResult = Result<(), Box<BadRecord>>;
@@ -166,12 +167,19 @@ impl<'i, 'b> RoutedValue<'i, 'b> {
         Some(self.value?.json_at(mapping.section.rows.as_ref()?).ok()??.raw)
     }
 
+    /// Does the same without printing a typed object.
+    fn value_of_rows(&self, mapping: &Mapping) -> Option<Value<'b>> {
+        Some(self.value?.value_at(mapping.section.rows.as_ref()?).ok()??.value)
+    }
+
     pub(super) fn lacks_paths_of_rows(&self) -> bool {
-        self.mappings().all(|(_, mapping)| self.rows_of(mapping).is_none())
+        self.mappings().all(|(_, mapping)| self.value_of_rows(mapping).is_none())
     }
 
     pub(super) fn has_rows_for(&self, mapping: &Mapping) -> bool {
-        mapping.is_parent() || self.rows_of(mapping).is_some_and(|rows| !json::is_null_or_empty_array(rows))
+        let has_rows =
+            |rows: Value<'b>| rows.is_object() || !json::is_null_or_empty_array(self.arena.json(rows));
+        mapping.is_parent() || self.value_of_rows(mapping).is_some_and(has_rows)
     }
 
     pub(crate) fn has_rows(&self) -> bool {
