@@ -5,7 +5,7 @@
 //! count as the change of a table.
 
 use super::{Change, Notation, OldRow, Op};
-use crate::decode::document::{Document, RowLocation};
+use crate::decode::document::{Document, JsonNode, RowLocation};
 
 /// The top-level field with the rows.
 pub(crate) const ROWS: &str = "data";
@@ -59,8 +59,39 @@ pub(crate) fn read<'b>(value: &Document<'b>) -> Option<Change<'b>> {
     };
 
     let row = object.get(ROWS).filter(|rows| !rows.value.is_null()).map(RowLocation::Nested);
-    let notation = if BinlogTool::of(value).is_some() { &BINLOG } else { &OWN_EVENT };
+    let notation = if op != Op::Unknown && BinlogTool::of(value).is_some() { &BINLOG } else { &OWN_EVENT };
     Some(Change { op, row, notation })
+}
+
+/// One of the rows of an event that has an array of them.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct SingleRow<'b> {
+    pub(crate) position: usize,
+    pub(crate) row: JsonNode<'b>,
+    /// Its changed columns, unless `old` lacks one entry for each row.
+    pub(crate) old: Option<&'b str>,
+}
+
+impl<'b> SingleRow<'b> {
+    /// Returns all rows of an event, or none if it has no array of them.
+    pub(crate) fn all(change: &Change<'b>, value: &Document<'b>) -> Vec<Self> {
+        let Some(rows) = change.array_of_rows().and_then(|rows| rows.elements().ok()) else {
+            return Vec::new();
+        };
+        let old = change.old_row(value).and_then(|(old, _)| old.elements().ok());
+        let old = old.filter(|old| old.len() == rows.len());
+
+        let single = |(position, row)| Self { position, row, old: old.as_ref().map(|old| old[position].raw) };
+        rows.into_iter().enumerate().map(single).collect()
+    }
+
+    /// If a path in the value leads into the first row, which stands for each, returns the rest of that path.
+    pub(crate) fn path_in_row(path: &[String]) -> Option<&[String]> {
+        match path {
+            [field, position, rest @ ..] if field == ROWS && position == "0" => Some(rest),
+            _ => None,
+        }
+    }
 }
 
 /// Returns whether a top-level field names the source table.

@@ -132,7 +132,7 @@ impl<'b> Change<'b> {
     }
 
     /// Returns the rows if they are an array.
-    pub(crate) fn array_of_rows(&self) -> Option<JsonNode<'b>> {
+    fn array_of_rows(&self) -> Option<JsonNode<'b>> {
         match self.row? {
             RowLocation::Nested(rows) if self.notation.has_arrays && rows.value.is_array() => {
                 Some(JsonNode { raw: rows.value.existing_json()?, schema: rows.schema })

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use super::condition::{AcceptedValue, Condition, FoundField};
 use super::field_path::FieldPath;
 use super::quoting::toml_value;
+use crate::change::binlog::SingleRow;
 use crate::convert::csv_boolean;
 use crate::decode::csv::CsvFormat;
 use crate::decode::document::{Document, JsonNode};
@@ -34,6 +35,8 @@ pub(crate) struct FilterInput<'i, 'b> {
     pub(crate) record: &'i Record<'b>,
     /// This is `None` for a tombstone.
     pub(crate) value: Option<&'i Document<'b>>,
+    /// The row of the value that is tested, if each of its rows is routed on its own.
+    pub(crate) single_row: Option<&'i SingleRow<'b>>,
     pub(crate) key: &'i Result<RecordKey<'b>, RecordError>,
     /// Whether the topic has change events, in which a string of digits may be Base64.
     pub(crate) is_debezium: bool,
@@ -265,6 +268,17 @@ impl<'i, 'b: 'i> FilterInput<'i, 'b> {
         Ok(self.find(place)?.and_then(|found| found.into_text(self.is_debezium)))
     }
 
+    /// Returns the JSON at a path in the value.
+    #[inline]
+    pub(crate) fn json_at(self, path: &[String]) -> Result<Option<JsonNode<'b>>, RecordError> {
+        if let Some(single) = self.single_row
+            && let Some(in_row) = SingleRow::path_in_row(path)
+        {
+            return Ok(single.row.below(in_row));
+        }
+        self.value.map_or(Ok(None), |value| value.json_at(path))
+    }
+
     /// Returns the field at a path, unless it is missing or null.
     fn find(self, place: &FieldPath) -> Result<Option<FoundField<'i>>, RecordError> {
         let Self { record, value, key, .. } = self;
@@ -272,8 +286,8 @@ impl<'i, 'b: 'i> FilterInput<'i, 'b> {
         let number = |number: i64| FoundField::Text(number.to_string().into());
 
         Ok(match (place, value) {
-            (FieldPath::Record(Path::Value(path)), Some(value)) => {
-                value.json_at(path)?.and_then(|node| self.field_of_value(path, node))
+            (FieldPath::Record(Path::Value(path)), Some(_)) => {
+                self.json_at(path)?.and_then(|node| self.field_of_value(path, node))
             }
             (FieldPath::Schema, Some(value)) => {
                 value.schema.and_then(|schema| schema.name.as_deref()).map(text)

@@ -2,7 +2,7 @@
 
 use super::mapping::Mapping;
 use super::source::ColumnSource;
-use crate::change::binlog;
+use crate::change::{Change, binlog};
 use crate::config::FilterInput;
 use crate::decode::json;
 
@@ -15,6 +15,16 @@ impl Mapping {
             && self.mode.folds()
             && self.merge.sums.is_empty()
             && !self.is_selection()
+    }
+
+    /// Returns whether a change counts as that of a table. With `moved_rows`, the user says that it does.
+    pub(crate) fn copies_table_of(&self, change: &Change<'_>) -> bool {
+        change.notation.is_from_table || self.section.moved_rows.is_some()
+    }
+
+    /// Returns whether the mapping writes each row in the field `data` independently of the others.
+    pub(crate) fn takes_single_rows(&self) -> bool {
+        self.section.rows.as_deref().is_some_and(|path| path == [binlog::ROWS]) && !self.replaces()
     }
 
     /// Returns whether the mapping has `delete_when`, and has its rows in this top-level field.

@@ -44,7 +44,8 @@ impl Mapping {
         if self.removes_moved_rows() && self.takes_delete_key_from_before && !self.can_find_rows {
             return Err(
                 "this connector does not support moved_rows = \"remove\" if a key column comes from the \
-                        row; take the key from the record key, or set moved_rows = \"keep\""
+                        row; take the key from the record key. Unless when tests a field of after, you can set \
+                        moved_rows = \"keep\" instead"
                     .to_owned(),
             );
         }

@@ -49,7 +49,9 @@ impl<'b> RoutedValue<'_, 'b> {
 
     /// Returns the fields that `old` has for each row, if some of them affect a key.
     fn changed_columns(&self, mapping: &Mapping, old: &'b str) -> Option<Vec<Members<'b>>> {
+        let of_single_row = self.tested.single_row.and_then(|single| single.old);
         let rows = match old.as_bytes().first()? {
+            _ if of_single_row.is_some() => Vec::from_iter(of_single_row),
             b'{' => vec![old],
             b'[' => json::elements(old).ok()?,
             _ => return None,
@@ -63,7 +65,8 @@ impl<'b> RoutedValue<'_, 'b> {
         }
 
         let data = self.rows_of(mapping).filter(|data| data.starts_with('['));
-        if data.map_or(1, |data| json::elements(data).map_or(0, |rows| rows.len())) != rows.len() {
+        let count = || data.map_or(1, |data| json::elements(data).map_or(0, |rows| rows.len()));
+        if of_single_row.is_none() && count() != rows.len() {
             let message = format!(
                 "{}: the field old has a key column, but not one entry for each row of data, so it is \
                  unknown which key has changed. Correct the rows yourself, and skip the record",
@@ -105,6 +108,9 @@ impl<'b> RowStep<'_, 'b> {
         match old_rows {
             OldRows::None => None,
             OldRows::Logged(old) => self.delete_of_logged_row(*old),
+            OldRows::Changed(rows) if self.input.tested.single_row.is_some() => {
+                self.delete_of_rebuilt_row(rows.first()?)
+            }
             OldRows::Changed(rows) => self.delete_of_rebuilt_row(rows.get(self.element.unwrap_or(0))?),
         }
     }

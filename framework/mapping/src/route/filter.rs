@@ -17,7 +17,7 @@ use crate::change::debezium::OPERATION_FIELDS;
 use crate::change::{Change, Op};
 use crate::config::{FieldPath, FieldTest, FilterInput, RecordFilter};
 use crate::decode::debezium::is_unavailable;
-use crate::decode::document::{JsonNode, RowLocation};
+use crate::decode::document::RowLocation;
 use crate::map::unkeyed::PLACEHOLDERS;
 
 /// What a mapping makes of a value.
@@ -83,18 +83,14 @@ pub(super) struct Filter<'f, 'i, 'b> {
 }
 
 impl<'b> Filter<'_, '_, 'b> {
-    /// Returns the verdict on the row of an event. If the event has an array of rows, `element` is one of them.
-    pub(super) fn verdict(&self, change: &Change<'b>, element: Option<JsonNode<'b>>) -> Verdict<'b> {
-        let Some(outcome) = self.apply(&|test, is_in_skip| self.result(change, element, test, is_in_skip))
-        else {
+    /// Returns the verdict on the row of an event.
+    pub(super) fn verdict(&self, change: &Change<'b>) -> Verdict<'b> {
+        let Some(outcome) = self.apply(&|test, is_in_skip| self.result(change, test, is_in_skip)) else {
             return Verdict::Ignores;
         };
 
-        match element
-            .map(|row| RowLocation::Nested(row.into()))
-            .or(change.row)
-            .filter(|_| !change.is_incomplete_delete())
-        {
+        let single_row = self.input.single_row.map(|single| RowLocation::Nested(single.row.into()));
+        match single_row.or(change.row).filter(|_| !change.is_incomplete_delete()) {
             _ if !outcome.is_outside && outcome.is_unknown => Verdict::Misses(MissCause::Placeholder),
             _ if !outcome.is_outside => Verdict::Takes,
             // The event may come from another table, or have only the columns that have changed.
@@ -162,13 +158,7 @@ impl<'b> Filter<'_, '_, 'b> {
         Some(outcome)
     }
 
-    fn result(
-        &self,
-        change: &Change<'b>,
-        element: Option<JsonNode<'b>>,
-        test: FieldTest<'_>,
-        is_in_skip: bool,
-    ) -> TestResult {
+    fn result(&self, change: &Change<'b>, test: FieldTest<'_>, is_in_skip: bool) -> TestResult {
         let input = self.input;
         let selects = |is_met| TestResult { is_met: Some(is_met), field: None };
         let Some((path, depth)) = path_in_row(change, test.path) else { return selects(test.is_met(input)) };
@@ -184,11 +174,7 @@ impl<'b> Filter<'_, '_, 'b> {
         }
 
         let is_delete = change.is_incomplete_delete();
-        let found = match element {
-            Some(row) => row.below(&path[depth..=depth]),
-            None => input.value.and_then(|value| value.json_at(&path[..=depth]).ok()?),
-        };
-        let field = match found {
+        let field = match input.json_at(&path[..=depth]).ok().flatten() {
             None => RowField::Absent,
             Some(found) if !is_delete && is_unavailable(found.raw) => RowField::Placeholder,
             Some(_) if is_delete && change.notation.has_blank_deletes && self.is_blank(test.path) => {
@@ -200,11 +186,7 @@ impl<'b> Filter<'_, '_, 'b> {
         // The placeholder shows that its field exists, but not what that contains.
         let is_known =
             field != RowField::Placeholder || (test.is_about_existence() && path.len() == depth + 1);
-        let is_met = || match element {
-            Some(row) => test.is_met_by(row.below(&path[depth..]), input),
-            None => test.is_met(input),
-        };
-        TestResult { is_met: is_known.then(is_met), field: Some(field) }
+        TestResult { is_met: is_known.then(|| test.is_met(input)), field: Some(field) }
     }
 
     fn is_in_key(&self, field: &str) -> bool {

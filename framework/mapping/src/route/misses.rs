@@ -8,7 +8,7 @@ use oncesink_engine::internal::Decision;
 
 use super::changed_keys::OldRows;
 use super::filter::MissCause;
-use super::step::{RecordResult, RoutedValue, RowAction, RowStep, StepKind};
+use super::step::{RoutedValue, RowAction, RowStep, StepKind};
 use super::verdicts::Miss;
 use crate::change::Op;
 use crate::config::MovedRowsAction;
@@ -35,38 +35,13 @@ impl<'b> RoutedValue<'_, 'b> {
             || mapping.is_some_and(|mapping| mapping.section.moved_rows.is_some())
     }
 
-    /// Takes the steps for the misses of a mapping that takes nothing from the event.
-    pub(super) fn for_each_step_of_misses(
-        &self,
-        misses: &[Miss<'b>],
-        on_step: &mut dyn FnMut(&RowStep<'_, 'b>) -> RecordResult,
-    ) -> RecordResult {
-        let mapping = misses.first().and_then(|miss| self.topic.sections[miss.section].mapping());
-        let Some(mapping) = mapping.filter(|mapping| !keeps_rows(mapping)) else { return Ok(()) };
-
-        let old_rows = self.old_rows(mapping);
-        misses.iter().try_for_each(|miss| self.take_step_of_miss(miss, mapping, &old_rows, on_step))
-    }
-
-    pub(super) fn take_step_of_miss(
-        &self,
-        miss: &Miss<'b>,
-        mapping: &Mapping,
-        old_rows: &OldRows<'b>,
-        on_step: &mut dyn FnMut(&RowStep<'_, 'b>) -> RecordResult,
-    ) -> RecordResult {
-        let step = self.step_of_miss(miss, mapping, old_rows);
-        step.map_err(|error| mapping.reject(self.record, error, None))?.map_or(Ok(()), |step| on_step(&step))
-    }
-
     /// Returns the step that removes the row of a miss, or that makes sure that there is none.
-    fn step_of_miss<'s>(
+    pub(super) fn step_of_miss<'s>(
         &'s self,
         miss: &Miss<'b>,
         mapping: &'s Mapping,
-        old_rows: &OldRows<'b>,
     ) -> Result<Option<RowStep<'s, 'b>>, RecordError> {
-        if keeps_rows(mapping) {
+        if mapping.section.moved_rows == Some(MovedRowsAction::Keep) {
             return Ok(None);
         }
 
@@ -76,10 +51,11 @@ impl<'b> RoutedValue<'_, 'b> {
             MissCause::Placeholder => Some((RowAction::Nothing, None)),
         };
         let Some(action) = action else { return Ok(None) };
-        let mut step = self.step(miss.section, mapping, action, miss.element);
+        let mut step =
+            self.step(miss.section, mapping, action, self.tested.single_row.map(|single| single.position));
 
         // If an update from Maxwell or Canal also changes the key, the table has the row under the old one.
-        if let OldRows::Changed(_) = old_rows
+        if let old_rows @ OldRows::Changed(_) = &self.old_rows(mapping)
             && let Some(delete) = step.delete_of_old_key(old_rows)
         {
             if mapping.removes_moved_rows() {
@@ -107,10 +83,6 @@ impl<'b> RoutedValue<'_, 'b> {
             _ => step.into_removal(),
         })
     }
-}
-
-fn keeps_rows(mapping: &Mapping) -> bool {
-    mapping.section.moved_rows == Some(MovedRowsAction::Keep)
 }
 
 impl RowStep<'_, '_> {

@@ -71,8 +71,8 @@ impl RowStep<'_, '_> {
         );
         let advice = format!(
             "To stop at such an update, create this index, which can block writes while it is built, and restart the \
-             sink: CREATE INDEX {} ON {} ({list}); If the key holds versions or tenants, set moved_rows = \"keep\" \
-             instead",
+             sink: CREATE INDEX {} ON {} ({list}); To move the row instead, also set moved_rows = \"remove\". If \
+             the key holds versions or tenants, set moved_rows = \"keep\", which needs no index",
             table.quoted(&index_name(&table.display())),
             table.sql()
         );

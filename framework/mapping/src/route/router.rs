@@ -18,6 +18,7 @@ use super::step::{Inference, RecordResult, RoutedValue, RowAction, RowStep};
 use super::topic::{TableRoute, TopicRoutes};
 use super::verdicts::{Offer, Verdicts};
 use crate::change::Op;
+use crate::change::binlog::SingleRow;
 use crate::config::template::TableName;
 use crate::config::{CsvFields, FilterInput};
 use crate::decode::arena::RecordArena;
@@ -221,7 +222,6 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
             candidates: &[],
             matched: &[],
             misses: &[],
-            left_rows: &[],
             delete_count: 0,
             record,
             value: None,
@@ -246,7 +246,15 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
         record: &'i Record<'b>,
         key: &'i Result<RecordKey<'b>, RecordError>,
     ) -> FilterInput<'i, 'b> {
-        FilterInput { record, value: None, key, is_debezium: self.is_debezium, csv: None, typed_marks: &[] }
+        FilterInput {
+            record,
+            value: None,
+            single_row: None,
+            key,
+            is_debezium: self.is_debezium,
+            csv: None,
+            typed_marks: &[],
+        }
     }
 
     /// Prepares to decode a value as the table needs it that its key or its headers name.
@@ -344,15 +352,55 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
         let input = FilterInput {
             record,
             value,
+            single_row: None,
             key,
             is_debezium: self.is_debezium,
             csv: csv.as_deref(),
             typed_marks: &topic.typed_marks,
         };
+        let changes = &ValueChanges::new(value, key.as_ref().ok());
+
+        let rows = if topic.filters_changes && !self.is_debezium {
+            self.single_rows(changes, value)
+        } else {
+            Vec::new()
+        };
+        if rows.is_empty() {
+            return self.route_input(input, changes, nth, payloads, on_value);
+        }
+        rows.iter().try_for_each(|row| {
+            self.route_input(FilterInput { single_row: Some(row), ..input }, changes, nth, payloads, on_value)
+        })
+    }
+
+    /// Returns the rows of an event from Canal, if a copy filters them. They are routed one by one, because an event
+    /// can have rows on both sides of the filter.
+    fn single_rows(
+        &self,
+        changes: &ValueChanges<'_, 'b>,
+        value: Option<&Document<'b>>,
+    ) -> Vec<SingleRow<'b>> {
+        let copies = self.topic.among(&self.topic.filtered_copies).filter_map(|(_, route)| route.mapping());
+        let mut copies = copies.filter(|copy| copy.takes_single_rows());
+
+        let change = copies.find_map(|copy| changes.binlog().filter(|change| copy.copies_table_of(change)));
+        change.zip(value).map(|(change, value)| SingleRow::all(&change, value)).unwrap_or_default()
+    }
+
+    /// Finds the verdicts on a value, or on one of its rows, and passes them on.
+    #[inline]
+    fn route_input(
+        &mut self,
+        input: FilterInput<'_, 'b>,
+        changes: &ValueChanges<'_, 'b>,
+        nth: Option<usize>,
+        payloads: Payloads<'_, 'b>,
+        on_value: &mut dyn FnMut(&RoutedValue<'_, 'b>) -> RecordResult,
+    ) -> RecordResult {
+        let (topic, FilterInput { record, value, key, .. }) = (self.topic, input);
         let reject = |error| topic.reject(record, error);
 
         self.choose_tables(input);
-        let changes = &ValueChanges::new(value, key.as_ref().ok());
         let offer = Offer {
             topic,
             candidates: &self.candidates,
@@ -381,13 +429,12 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
             delete_count = self.verdicts.put_deletes_first(&offer).map_err(reject)?;
         }
 
-        let Verdicts { takers, misses, left_rows, missed_by_truncate } = &self.verdicts;
+        let Verdicts { takers, misses, missed_by_truncate } = &self.verdicts;
         let routed = RoutedValue {
             topic,
             candidates: &self.candidates,
             matched: takers,
             misses,
-            left_rows,
             delete_count,
             record,
             value,

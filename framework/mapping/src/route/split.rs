@@ -27,6 +27,16 @@ impl<'b> RoutedValue<'_, 'b> {
         }
 
         for (position, (section, mapping)) in self.mappings().enumerate() {
+            // Such a mapping has taken the whole event together with its first row.
+            if self
+                .tested
+                .single_row
+                .is_some_and(|single| single.position > 0 && !mapping.takes_single_rows())
+            {
+                continue;
+            }
+
+            let deletes = position < self.delete_count;
             let mut step = |action, element| on_step(&self.step(section, mapping, action, element));
             let reject = |error| Box::new(mapping.reject(self.record, error, None));
             match (self.value, &mapping.section.rows) {
@@ -49,59 +59,36 @@ impl<'b> RoutedValue<'_, 'b> {
                     step.take_after_old_key(&self.old_rows(mapping), on_step)?
                 }
                 (Some(_), None) => {
-                    let action =
-                        if position < self.delete_count { RowAction::Delete } else { RowAction::Write };
+                    let action = if deletes { RowAction::Delete } else { RowAction::Write };
                     step((action, Some(RowLocation::TopLevel)), None)?
                 }
-                (Some(value), Some(path)) => self.for_each_step_of_rows(
-                    section,
-                    mapping,
-                    value,
-                    path,
-                    position < self.delete_count,
-                    on_step,
-                )?,
+                (Some(value), Some(path)) => {
+                    let old_rows = if deletes { OldRows::None } else { self.old_rows(mapping) };
+                    let mut step = |action, element| {
+                        self.step(section, mapping, action, element).take_after_old_key(&old_rows, on_step)
+                    };
+
+                    let action = if deletes { RowAction::Delete } else { RowAction::Write };
+                    match self.single_row_for(mapping) {
+                        Some(single) => step(
+                            (action, Some(RowLocation::Nested(single.row.into()))),
+                            Some(single.position),
+                        )?,
+                        None if deletes => self.for_each_delete(mapping, value, path, &mut step)?,
+                        None => self.for_each_nested_row(mapping, value, path, &mut step)?,
+                    }
+                }
             }
         }
 
         // Child rows must be deleted before their parents.
-        for misses in self.misses.chunk_by(|one, other| one.section == other.section).rev() {
-            if misses[0].element.is_none() || !self.matched.contains(&misses[0].section) {
-                self.for_each_step_of_misses(misses, on_step)?;
-            }
+        for miss in self.misses.iter().rev() {
+            let Some(mapping) = self.topic.sections[miss.section].mapping() else { continue };
+            let step =
+                self.step_of_miss(miss, mapping).map_err(|error| mapping.reject(self.record, error, None))?;
+            step.map_or(Ok(()), |step| on_step(&step))?;
         }
         Ok(())
-    }
-
-    /// Takes the steps of a mapping that has the option `rows`. Those for the rows outside its filter keep their
-    /// places, because a later row can take over the key of an earlier one.
-    fn for_each_step_of_rows(
-        &self,
-        section: usize,
-        mapping: &Mapping,
-        value: &Document<'b>,
-        path: &[String],
-        deletes: bool,
-        on_step: &mut dyn FnMut(&RowStep<'_, 'b>) -> RecordResult,
-    ) -> RecordResult {
-        let old_rows = if deletes { OldRows::None } else { self.old_rows(mapping) };
-        let mut misses = self.misses.iter().filter(|miss| miss.section == section).peekable();
-        let mut first_taken = None;
-
-        let mut on_row = |action, element: Option<usize>| {
-            if element.is_some_and(|nth| self.left_rows.binary_search(&(section, nth)).is_ok()) {
-                let miss = misses.next_if(|miss| miss.element == element);
-                return miss.map_or(Ok(()), |miss| self.take_step_of_miss(miss, mapping, &old_rows, on_step));
-            }
-
-            let is_first_row = element.is_none_or(|nth| *first_taken.get_or_insert(nth) == nth);
-            RowStep { is_first_row, ..self.step(section, mapping, action, element) }
-                .take_after_old_key(&old_rows, on_step)
-        };
-        match deletes {
-            true => self.for_each_delete(mapping, value, path, &mut on_row),
-            false => self.for_each_nested_row(mapping, value, path, &mut on_row),
-        }
     }
 
     /// Returns the decision that each mapping needs before it can take a step, as for a tombstone. Routing

@@ -9,7 +9,7 @@ use super::doubt::Doubt;
 use super::filter::MissCause;
 use super::topic::{TableRoute, TopicRoutes};
 use super::verdicts::Miss;
-use crate::change::binlog::{self, BinlogTool};
+use crate::change::binlog::{self, BinlogTool, SingleRow};
 use crate::change::{Change, Op};
 use crate::config::{FieldPath, FilterInput, RecordFilter};
 use crate::decode::arena::RecordArena;
@@ -77,8 +77,6 @@ pub(crate) struct RoutedValue<'i, 'b> {
     pub(super) matched: &'i [usize],
     /// The mappings that do not take the value, although they may have its row.
     pub(super) misses: &'i [Miss<'b>],
-    /// The rows of an array that a mapping does not take. See [`Verdicts`](super::verdicts::Verdicts).
-    pub(super) left_rows: &'i [(usize, usize)],
     /// The number of mappings at the front of `matched` whose rows the value deletes.
     pub(super) delete_count: usize,
     pub(crate) record: &'i Record<'b>,
@@ -107,8 +105,6 @@ pub(crate) struct RowStep<'s, 'b> {
     pub(crate) location: Option<RowLocation<'b>>,
     /// The position of the row in the array that `rows` names.
     pub(crate) element: Option<usize>,
-    /// This is false for the later rows of that array, which can reuse what the first one has read around them.
-    pub(super) is_first_row: bool,
     pub(crate) kind: StepKind,
     /// Whether the row is the state before an update, which was rebuilt from the new row and the changed columns.
     /// The record key then belongs to the new row.
@@ -150,7 +146,6 @@ impl<'i, 'b> RoutedValue<'i, 'b> {
             action,
             location,
             element,
-            is_first_row: true,
             kind: StepKind::Plain,
             has_rebuilt_row: false,
         }
@@ -160,6 +155,11 @@ impl<'i, 'b> RoutedValue<'i, 'b> {
     fn may_remove_row(&self, miss: &Miss<'_>) -> bool {
         matches!(miss.cause, MissCause::HiddenDelete)
             || self.topic.sections[miss.section].mapping().is_some_and(Mapping::removes_moved_rows)
+    }
+
+    /// Returns the row that is routed on its own, unless the mapping takes all rows of the event together.
+    pub(super) fn single_row_for(&self, mapping: &Mapping) -> Option<&'i SingleRow<'b>> {
+        self.tested.single_row.filter(|_| mapping.takes_single_rows())
     }
 
     /// Returns the JSON at a mapping's path in `rows`, unless that path is missing.
@@ -288,6 +288,7 @@ impl<'b> RowStep<'_, 'b> {
     #[inline]
     pub(crate) fn is_sole(&self) -> bool {
         self.input.nth.is_none()
+            && self.input.tested.single_row.is_none()
             && self.element.is_none()
             && !self.mapping.replaces()
             && !self.mapping.takes_delete_key_from_before
@@ -307,10 +308,11 @@ impl<'b> RowStep<'_, 'b> {
         }
     }
 
-    /// Returns false only for the second and later rows that the mapping takes from the array that `rows` names.
+    /// Returns false only for the second and later rows of the array that `rows` names, which can reuse what the
+    /// first one has read around them. A row that is routed on its own may have no predecessor.
     #[inline]
     pub(crate) fn is_first_row(&self) -> bool {
-        self.is_first_row
+        self.element.is_none_or(|index| index == 0) || self.input.tested.single_row.is_some()
     }
 
     /// Returns whether the row is the value itself.

@@ -37,6 +37,7 @@ impl TopicRoutes {
         let input = FilterInput {
             record,
             value: None,
+            single_row: None,
             key,
             is_debezium: self.is_debezium(),
             csv: None,

@@ -59,7 +59,7 @@ impl<'b> RowStep<'_, 'b> {
         }
 
         // A delete needs only its key.
-        let is_first_step = self.is_first_row()
+        let is_first_step = self.element.is_none_or(|nth| nth == 0)
             && self.kind != StepKind::Removal
             && input.mappings().next().is_some_and(is_this_mapping);
         if is_first_step && self.action != RowAction::Clear && input.delete_count == 0 && !input.has_parent()

@@ -12,7 +12,6 @@ use super::topic::{TableRoute, TopicRoutes};
 use crate::change::{Change, Op};
 use crate::config::template::TableName;
 use crate::config::{FieldTest, FilterInput, MovedRowsAction, NullRowsAction};
-use crate::decode::document::JsonNode;
 use crate::decode::error::RecordError;
 use crate::map::mapping::Mapping;
 
@@ -20,8 +19,6 @@ use crate::map::mapping::Mapping;
 #[derive(Clone, Copy)]
 pub(super) struct Miss<'b> {
     pub(super) section: usize,
-    /// The position of the row, if the event has an array of them.
-    pub(super) element: Option<usize>,
     pub(super) cause: MissCause<'b>,
 }
 
@@ -42,11 +39,8 @@ pub(super) struct Offer<'i, 'b> {
 pub(super) struct Verdicts<'b> {
     /// The indices of the mappings that take the value. A skip that takes it comes last.
     pub(super) takers: Vec<usize>,
-    /// The misses, in the order of their mappings and their rows.
+    /// The misses, in the order of their mappings.
     pub(super) misses: Vec<Miss<'b>>,
-    /// Each row of an array that a mapping does not take, as the index of the mapping and its own position. The
-    /// list is sorted.
-    pub(super) left_rows: Vec<(usize, usize)>,
     /// The indices of the mappings that miss a truncate only because it has no key and no row.
     pub(super) missed_by_truncate: Vec<usize>,
 }
@@ -58,7 +52,6 @@ impl<'b> Verdicts<'b> {
         let topic = offer.topic;
         self.takers.clear();
         self.misses.clear();
-        self.left_rows.clear();
         self.missed_by_truncate.clear();
 
         // Only a change event concerns the mappings after the skip that takes it.
@@ -117,66 +110,29 @@ impl<'b> Verdicts<'b> {
         let is_hidden_delete = |event: Change<'b>| {
             event.op == Op::Delete && applies_unwatched_deletes(mapping) && filter.hides(&event)
         };
-        match offer.watched_change(section, mapping) {
-            Some(change) => self.add_verdicts_of_copy(offer, section, mapping, &filter, &change),
-            None if is_met => self.takers.push(section),
-            None if unmet_event.is_some_and(is_hidden_delete) => {
-                self.misses.push(Miss { section, element: None, cause: MissCause::HiddenDelete })
-            }
-            None => {}
-        }
-    }
-
-    /// Adds the verdict of a mapping that watches its filter on each row of a change.
-    fn add_verdicts_of_copy(
-        &mut self,
-        offer: &Offer<'_, 'b>,
-        section: usize,
-        mapping: &Mapping,
-        filter: &Filter<'_, '_, 'b>,
-        change: &Change<'b>,
-    ) {
-        let earlier_misses = self.misses.len();
-        let mut takes_row = false;
-        let mut add = |element: Option<usize>, row| {
-            let verdict = verdict_of_copy(offer, mapping, filter, change, row);
-            if let Verdict::Misses(cause) = verdict {
-                self.misses.push(Miss { section, element, cause });
-            }
-            match verdict {
-                Verdict::Takes => takes_row = true,
-                _ => self.left_rows.extend(element.map(|nth| (section, nth))),
-            }
+        let verdict = match offer.watched_change(section, mapping) {
+            Some(change) => verdict_of_copy(offer, mapping, &filter, &change),
+            None if is_met => Verdict::Takes,
+            None if unmet_event.is_some_and(is_hidden_delete) => Verdict::Misses(MissCause::HiddenDelete),
+            None => Verdict::Ignores,
         };
 
-        match change.array_of_rows().and_then(|rows| rows.elements().ok()).filter(|rows| !rows.is_empty()) {
-            Some(rows) => rows.into_iter().enumerate().for_each(|(nth, row)| add(Some(nth), Some(row))),
-            None => add(None, None),
-        }
-        if takes_row {
-            self.takers.push(section);
-        }
-
-        let has_misses = self.misses.len() > earlier_misses;
-        if has_misses && !change.notation.has_columns_in_key && mapping.lacks_source_key(offer.input) {
-            self.misses.truncate(earlier_misses);
+        match verdict {
+            Verdict::Takes => self.takers.push(section),
+            Verdict::Misses(cause) => self.misses.push(Miss { section, cause }),
+            Verdict::Ignores => {}
         }
     }
 
     /// Drops a miss if another mapping writes the event to the same table. A mapping that does not watch its
     /// filter gives way to any other.
     fn drop_misses_with_takers(&mut self, topic: &TopicRoutes) {
+        let takers = || topic.among(&self.takers).filter_map(|(_, route)| route.mapping());
+
         self.misses.retain(|miss| {
             let Some(missed) = topic.sections[miss.section].mapping() else { return false };
-            let leaves_row = |section| {
-                miss.element.is_some_and(|nth| self.left_rows.binary_search(&(section, nth)).is_ok())
-            };
-            let takers = topic.among(&self.takers).filter(|(section, _)| !leaves_row(*section));
-
             let is_same_table = |taker: &Mapping| Arc::ptr_eq(taker.real_table(), missed.real_table());
-            !takers
-                .filter_map(|(_, route)| route.mapping())
-                .any(|taker| is_same_table(taker) || !missed.watches_filter())
+            !takers().any(|taker| is_same_table(taker) || !missed.watches_filter())
         });
     }
 
@@ -261,14 +217,12 @@ impl<'b> Offer<'_, 'b> {
             return None;
         }
 
-        // With the option, the user says that such events are the changes of a table.
-        let is_from_table = change.notation.is_from_table || mapping.section.moved_rows.is_some();
         let is_about_row = match change.op {
             Op::Truncate | Op::Other => false,
             _ if change.is_incomplete_delete() => !events.skips_deletes(),
             _ => change.row.is_some(),
         };
-        (is_from_table && is_about_row).then_some(change)
+        (mapping.copies_table_of(&change) && is_about_row).then_some(change)
     }
 }
 
@@ -278,10 +232,14 @@ fn verdict_of_copy<'b>(
     mapping: &Mapping,
     filter: &Filter<'_, '_, 'b>,
     change: &Change<'b>,
-    element: Option<JsonNode<'b>>,
 ) -> Verdict<'b> {
     let (option, is_written) = (mapping.section.moved_rows, offer.is_written);
-    match filter.verdict(change, element) {
+    match filter.verdict(change) {
+        Verdict::Misses(_)
+            if !change.notation.has_columns_in_key && mapping.lacks_source_key(offer.input) =>
+        {
+            Verdict::Ignores
+        }
         Verdict::Misses(MissCause::Placeholder) if is_written || option == Some(MovedRowsAction::Keep) => {
             if filter.is_met {
                 Verdict::Takes

@@ -5,6 +5,7 @@ use super::case::{BadAt, Case, Rec, kv, v};
 cases!(
     maxwell_row_leaves_the_filter,
     each_row_of_canal_is_tested,
+    later_row_of_canal_follows_the_rules_of_the_first only sqlite "the rule does not depend on the database",
     changed_key_is_removed_by_its_old_value only sqlite "the rule does not depend on the database",
     own_events_keep_their_rows only sqlite "the rule does not depend on the database",
     row_that_several_source_rows_share_stays only sqlite "the rule does not depend on the database",
@@ -92,6 +93,30 @@ fn each_row_of_canal_is_tested() -> Case {
     .rows("SELECT id, ts FROM removing ORDER BY id", ["1|1", "2|3"])
     .rows("SELECT id, region FROM two_routes WHERE id <> 2 ORDER BY id", ["1|eu", "5|us", "6|us"])
     .rows("SELECT id, region FROM two_routes WHERE id = 2", ["2|eu"])
+}
+
+/// The second row has a zero time in one variant, is no number in another, and meets no condition in the third.
+/// The archive takes the whole event, and the history each of its rows.
+fn later_row_of_canal_follows_the_rules_of_the_first() -> Case {
+    let when = |condition: &str| format!("{{ {COPY}, when.'value.data.0.region' = {condition} }}");
+    let event = v(r#"{"database":"shop","table":"a","isDdl":false,"type":"INSERT","ts":1,
+                      "data":[{"id":1,"region":"7"},{"id":2,"region":"0001-01-01 00:00:00"}]}"#);
+    let others = "{ table = 'archive', columns.n = 'value.ts', unknown_fields = 'ignore' }, \
+                  { table = 'history', rows = 'value.data', columns.n = 'index', unknown_fields = 'ignore' }";
+
+    Case::variants(
+        &format!("{TABLE}; CREATE TABLE IF NOT EXISTS archive (n integer); CREATE TABLE IF NOT EXISTS history (n integer)"),
+        &[
+            ("zero", &format!("{}, {others}", when("{ exists = false }"))),
+            ("number", &format!("{}, {REST}", when("{ at_least = 5 }"))),
+            ("unmatched", &when("'7'")),
+        ],
+        &[event],
+    )
+    .bad([("number", 0, 0, "not_a_number", None), ("unmatched", 0, 0, "unknown_record", None)])
+    .rows("SELECT id FROM zero UNION ALL SELECT id FROM number UNION ALL SELECT id FROM unmatched", ["2"])
+    .rows("SELECT n FROM archive", ["1"])
+    .rows("SELECT n FROM history ORDER BY n", ["0", "1"])
 }
 
 fn changed_key_is_removed_by_its_old_value() -> Case {
