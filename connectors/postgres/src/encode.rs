@@ -253,8 +253,8 @@ enum Way {
 
 /// Returns how a run is written whatever that costs, if the way can change its result.
 ///
-/// A statement can leave gaps in a sequence where a block would not, and a user's query sees other rows in it.
-/// The distance must not change a row, so only the shape of the batch decides for such a run.
+/// A statement can leave gaps in a sequence where a block would not, and a user's query sees other rows in
+/// it. The distance must not change a row, so only the shape of the batch decides for such a run.
 fn required_way(run: &Run<'_>, attempt: Attempt, is_short_batch: bool) -> Option<Way> {
     let table = &*run.step.table_changes.table;
     let suits_statements = || run.rows.len() >= LARGE_GROUP_ROWS || (is_short_batch && admit_columns(run));

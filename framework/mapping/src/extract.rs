@@ -315,15 +315,16 @@ impl<'b> ExtractedRow<'_, 'b> {
         }
     }
 
-    /// Returns whether this deletes the entity of a change event that is outside the section's filter. It must be
-    /// dropped if another section has taken the event for the same entity, and must otherwise be
+    /// Returns whether this deletes the entity of a change event that is outside the section's filter. It
+    /// must be dropped if another section has taken the event for the same entity, and must otherwise be
     /// [confirmed](Self::confirm_removal).
     pub fn is_outside_filter(&self) -> bool {
         matches!(self.step.kind, StepKind::Removal | StepKind::HiddenDelete)
             && self.action() == Action::Delete
     }
 
-    /// Returns whether the user wants such an entity deleted. If the user has not said, the record becomes bad.
+    /// Returns whether the user wants such an entity deleted. If the user has not said, the record becomes
+    /// bad.
     pub fn confirm_removal(&self) -> bool {
         let is_undecided = self.step.action == RowAction::ExpectNoRow;
         if is_undecided {

@@ -244,7 +244,8 @@ async fn the_distance_changes_no_generated_id() {
     }
 }
 
-/// Writes the rows `(id, n)` to `t0`, and one row to each of the other tables. Returns the number of bad records.
+/// Writes the rows `(id, n)` to `t0`, and one row to each of the other tables. Returns the number of bad
+/// records.
 async fn upsert_beside_others(
     schema: &Schema,
     tables: usize,

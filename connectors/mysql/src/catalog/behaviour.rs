@@ -48,7 +48,8 @@ pub(super) fn of(table: &Table, mut rules: NewRowRules, tx: &Tx) -> TableBehavio
     behaviour
 }
 
-/// Returns the columns of an item such as ``KEY `by_day` (`day`,`note`(10))``, unless the server ignores that index.
+/// Returns the columns of an item such as ``KEY `by_day` (`day`,`note`(10))``, unless the server ignores that
+/// index.
 fn ordinary_index(table: &Table, words: &[&str]) -> Option<Vec<String>> {
     let ["KEY", _name, columns, options @ ..] = words else { return None };
     if options.iter().any(|option| *option == "IGNORED" || option.ends_with(" INVISIBLE */")) {

@@ -225,7 +225,8 @@ impl<'m> StageBuilder<'m> {
                 // A record can hold several values, such as the lines of a CSV text. `nth` numbers them.
                 let is_new_value = is_first_step || step.input.nth != previous_value_index;
                 previous_value_index = step.input.nth;
-                // The delete of a moved row must follow the earlier rows of its value, which may have its key.
+                // The delete of a moved row must follow the earlier rows of its value, which may have its
+                // key.
                 let is_moved = matches!(step.kind, StepKind::OldKey | StepKind::Removal);
                 self.sequence.advance(is_new_value || (is_moved && step.element.is_some()));
 

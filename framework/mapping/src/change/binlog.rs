@@ -1,8 +1,8 @@
 //! Reads an event of Maxwell or Canal, which send MySQL's binary log as plain JSON.
 //!
-//! The field `data` has the row, and `old` has the former values of the columns that an update has changed. Canal
-//! sends an array in both. An application's own event with these fields is read in the same way, but does not
-//! count as the change of a table.
+//! The field `data` has the row, and `old` has the former values of the columns that an update has changed.
+//! Canal sends an array in both. An application's own event with these fields is read in the same way, but
+//! does not count as the change of a table.
 
 use super::{Change, Notation, OldRow, Op};
 use crate::decode::document::{Document, JsonNode, RowLocation};

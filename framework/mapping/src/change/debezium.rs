@@ -1,5 +1,5 @@
-//! Reads a record of a Debezium topic, which has a [whole](super::whole) or a [flattened](super::flattened) event
-//! in any format.
+//! Reads a record of a Debezium topic, which has a [whole](super::whole) or a [flattened](super::flattened)
+//! event in any format.
 
 use super::{Change, flattened, whole};
 use crate::decode::debezium::DELETED;

@@ -8,8 +8,8 @@
 //! binlog     {"type": "update", "data": {"id": 1, "berth": 5}, "old": {"berth": 4}}
 //! ```
 //!
-//! The first two are Debezium's, and [`debezium::read`] chooses between them. The third is that of Maxwell and
-//! Canal.
+//! The first two are Debezium's, and [`debezium::read`] chooses between them. The third is that of Maxwell
+//! and Canal.
 //!
 //! Invariant: only the readers know where a notation has its operation and its rows. The rules that use a
 //! change ask its [`Notation`] what it can show.
@@ -73,8 +73,8 @@ pub(crate) struct Notation {
     has_arrays: bool,
     /// Whether a deleted row has an event. Otherwise it has only a tombstone, if anything.
     pub(crate) marks_deletes: bool,
-    /// Whether the row of a delete has nulls or defaults where other events have their values, if the source has
-    /// not logged the old ones.
+    /// Whether the row of a delete has nulls or defaults where other events have their values, if the source
+    /// has not logged the old ones.
     pub(crate) has_blank_deletes: bool,
     /// Whether the fields of the record key are columns of the row, which no update changes.
     pub(crate) has_columns_in_key: bool,
@@ -86,8 +86,8 @@ pub(crate) struct Notation {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Change<'b> {
     pub(crate) op: Op,
-    /// The new state of the row. For a delete, it is what the source still knew about the row, if anything. An
-    /// event of Canal has an array of rows.
+    /// The new state of the row. For a delete, it is what the source still knew about the row, if anything.
+    /// An event of Canal has an array of rows.
     pub(crate) row: Option<RowLocation<'b>>,
     pub(crate) notation: &'static Notation,
 }
@@ -109,7 +109,8 @@ impl<'b> Change<'b> {
         Some((value.field(field).ok()?.filter(|old| old.raw != "null")?, content))
     }
 
-    /// If a path in the value leads to a field of the row, returns how many of its names lead to the row itself.
+    /// If a path in the value leads to a field of the row, returns how many of its names lead to the row
+    /// itself.
     pub(crate) fn depth_of_row(&self, path: &[String]) -> Option<usize> {
         let (first, rest) = path.split_first()?;
         let Some(row_field) = self.notation.row_field else {

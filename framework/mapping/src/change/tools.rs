@@ -1,7 +1,7 @@
 //! Names the tool whose change event a value of plain JSON is.
 //!
-//! This selects notes and warnings, and exempts an event from the search for unread fields. It never decides which
-//! rows a record has.
+//! This selects notes and warnings, and exempts an event from the search for unread fields. It never decides
+//! which rows a record has.
 
 use super::binlog::BinlogTool;
 use super::whole;

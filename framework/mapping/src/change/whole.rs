@@ -30,8 +30,8 @@ pub(super) fn has_fields_of_event(object: &Object<'_>) -> bool {
     }
 }
 
-/// Returns whether a value is certainly a whole event. A row can have columns named `op`, `before` and `after`,
-/// but only an event has objects in them.
+/// Returns whether a value is certainly a whole event. A row can have columns named `op`, `before` and
+/// `after`, but only an event has objects in them.
 pub(super) fn is_certain(object: &Object<'_>) -> bool {
     object.has("op") && has_objects(object)
 }

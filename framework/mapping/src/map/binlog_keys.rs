@@ -1,4 +1,5 @@
-//! Decides which mappings copy a table from the events of Maxwell or Canal, and which fields make up their keys.
+//! Decides which mappings copy a table from the events of Maxwell or Canal, and which fields make up their
+//! keys.
 
 use super::mapping::Mapping;
 use super::source::ColumnSource;

@@ -1,8 +1,8 @@
 //! Decides which copies notice that a source row has *moved*, and by which columns they then find it.
 //!
-//! A row moves out of a [filter](crate::route::filter), or to another key if the table's key has a column that
-//! the record key lacks. With the record key `{"id": 1}` and the key `(id, day)`, only the column `id` is
-//! certain to name the row: the source need not log the old `day`.
+//! A row moves out of a [filter](crate::route::filter), or to another key if the table's key has a column
+//! that the record key lacks. With the record key `{"id": 1}` and the key `(id, day)`, only the column `id`
+//! is certain to name the row: the source need not log the old `day`.
 
 use super::mapping::{Mapping, TombstonePolicy, check_key_column};
 use super::source::ColumnSource;

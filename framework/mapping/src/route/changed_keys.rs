@@ -1,8 +1,8 @@
 //! Finds the updates that change the key of a mapping's row, and deletes the row with the old key.
 //!
-//! Debezium has the old row in `before`. Maxwell and Canal send only the former values of the columns that have
-//! changed. With `"data": {"id": 1, "yard": 2}` and `"old": {"yard": 1}`, the old row is therefore *rebuilt* as
-//! `{"id": 1, "yard": 1}`.
+//! Debezium has the old row in `before`. Maxwell and Canal send only the former values of the columns that
+//! have changed. With `"data": {"id": 1, "yard": 2}` and `"old": {"yard": 1}`, the old row is therefore
+//! *rebuilt* as `{"id": 1, "yard": 1}`.
 
 use oncesink_engine::internal::Decision;
 
@@ -80,8 +80,8 @@ impl<'b> RoutedValue<'_, 'b> {
 }
 
 impl<'b> RowStep<'_, 'b> {
-    /// Takes this step. If it writes a row whose key has changed, the row with the old key is deleted first, because
-    /// the database may consider the two keys equal.
+    /// Takes this step. If it writes a row whose key has changed, the row with the old key is deleted first,
+    /// because the database may consider the two keys equal.
     #[inline]
     pub(super) fn take_after_old_key(
         self,

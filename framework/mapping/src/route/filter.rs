@@ -1,13 +1,13 @@
 //! Applies the filter of a mapping to a change event, and says why the event fails it.
 //!
 //! The *filter* of a mapping is its `when`, together with the skips before it. Conditions on the key, the
-//! metadata and the operation *select* events. The others test the row, so an update can take a row out of the
-//! filter.
+//! metadata and the operation *select* events. The others test the row, so an update can take a row out of
+//! the filter.
 //!
-//! For example, `when."value.region" = "eu"` takes the flattened events of some rows. The source may not log the
-//! old values of a deleted row, so its delete has a null, a 0 or an empty string in `region`. Such a field is
-//! *blank*, and a delete that fails only for blank fields is *hidden*. A truncate has neither a row nor a key, so
-//! all their fields are blank.
+//! For example, `when."value.region" = "eu"` takes the flattened events of some rows. The source may not log
+//! the old values of a deleted row, so its delete has a null, a 0 or an empty string in `region`. Such a
+//! field is *blank*, and a delete that fails only for blank fields is *hidden*. A truncate has neither a row
+//! nor a key, so all their fields are blank.
 
 use oncesink_engine::internal::path::Path;
 
@@ -117,8 +117,8 @@ impl<'b> Filter<'_, '_, 'b> {
         self.apply(&result).is_some_and(|outcome| outcome.is_outside && !outcome.has_real_reason)
     }
 
-    /// Combines the results of all conditions. Returns `None` if the filter does not select the event. `result`
-    /// is told whether a condition is in a skip.
+    /// Combines the results of all conditions. Returns `None` if the filter does not select the event.
+    /// `result` is told whether a condition is in a skip.
     fn apply(&self, result: &dyn Fn(FieldTest<'_>, bool) -> TestResult) -> Option<Outcome> {
         let mut outcome = Outcome::default();
 

@@ -91,7 +91,8 @@ impl RowStep<'_, '_> {
         let step = Self { kind: StepKind::Removal, ..self };
         let mapping = step.mapping;
         let must_assume_row = step.action != RowAction::Delete && !mapping.can_find_rows;
-        // Only a later change takes a row out of the filter. Such a connector could otherwise not filter at all.
+        // Only a later change takes a row out of the filter. Such a connector could otherwise not filter at
+        // all.
         let is_new_row =
             || step.action == RowAction::ExpectNoRow && matches!(step.op(), Op::Create | Op::Read);
         if !mapping.is_open() || (must_assume_row && is_new_row()) {

@@ -1,7 +1,7 @@
 //! Decides which table mappings take a record, and which rows and deletes each of them gets from it.
 //!
-//! [`router::RecordRouter`] decodes a record. [`verdicts`] says what each mapping makes of its value, with the
-//! help of [`filter`] if that is a [change event](crate::change). [`split`] turns the verdicts into
+//! [`router::RecordRouter`] decodes a record. [`verdicts`] says what each mapping makes of its value, with
+//! the help of [`filter`] if that is a [change event](crate::change). [`split`] turns the verdicts into
 //! [steps](step), and [`crate::row::records::RecordReader`] then builds the row of each step.
 //!
 //! A test ensures that these modules do not import from each other in a cycle.

@@ -1,5 +1,5 @@
-//! Finds the events that may miss their rows, because a key column comes from the row and the event lacks its old
-//! value.
+//! Finds the events that may miss their rows, because a key column comes from the row and the event lacks its
+//! old value.
 
 use oncesink_engine::Diagnostic;
 
@@ -49,7 +49,8 @@ impl RowStep<'_, '_> {
         }
     }
 
-    /// Returns a warning if the event may be an update that changes a key, and no index lets the sink find out.
+    /// Returns a warning if the event may be an update that changes a key, and no index lets the sink find
+    /// out.
     pub(crate) fn missing_index_warning(&self) -> Option<Diagnostic> {
         let (mapping, table) = (self.mapping, self.mapping.real_table());
         let mut columns = Vec::new();

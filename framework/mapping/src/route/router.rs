@@ -373,8 +373,8 @@ impl<'t, 'b> RecordRouter<'t, 'b> {
         })
     }
 
-    /// Returns the rows of an event from Canal, if a copy filters them. They are routed one by one, because an event
-    /// can have rows on both sides of the filter.
+    /// Returns the rows of an event from Canal, if a copy filters them. They are routed one by one, because
+    /// an event can have rows on both sides of the filter.
     fn single_rows(
         &self,
         changes: &ValueChanges<'_, 'b>,

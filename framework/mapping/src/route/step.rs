@@ -1,5 +1,5 @@
-//! [`RoutedValue`], a value with the table mappings that take it, and [`RowStep`], one row that such a mapping
-//! writes or deletes.
+//! [`RoutedValue`], a value with the table mappings that take it, and [`RowStep`], one row that such a
+//! mapping writes or deletes.
 
 use oncesink_engine::internal::path::Path;
 use oncesink_engine::{BadRecord, Record};
@@ -52,7 +52,8 @@ pub(crate) enum StepKind {
     LoneTombstone,
     /// Applies a delete that [lacks the values](super::filter) which the mapping's condition tests.
     HiddenDelete,
-    /// Removes the row of an event that is [outside the filter](super::filter), or makes sure that there is none.
+    /// Removes the row of an event that is [outside the filter](super::filter), or makes sure that there is
+    /// none.
     Removal,
 }
 
@@ -106,8 +107,8 @@ pub(crate) struct RowStep<'s, 'b> {
     /// The position of the row in the array that `rows` names.
     pub(crate) element: Option<usize>,
     pub(crate) kind: StepKind,
-    /// Whether the row is the state before an update, which was rebuilt from the new row and the changed columns.
-    /// The record key then belongs to the new row.
+    /// Whether the row is the state before an update, which was rebuilt from the new row and the changed
+    /// columns. The record key then belongs to the new row.
     pub(crate) has_rebuilt_row: bool,
 }
 
@@ -308,8 +309,8 @@ impl<'b> RowStep<'_, 'b> {
         }
     }
 
-    /// Returns false only for the second and later rows of the array that `rows` names, which can reuse what the
-    /// first one has read around them. A row that is routed on its own may have no predecessor.
+    /// Returns false only for the second and later rows of the array that `rows` names, which can reuse what
+    /// the first one has read around them. A row that is routed on its own may have no predecessor.
     #[inline]
     pub(crate) fn is_first_row(&self) -> bool {
         self.element.is_none_or(|index| index == 0) || self.input.tested.single_row.is_some()

@@ -36,8 +36,8 @@ impl RowStep<'_, '_> {
     }
 
     /// Returns the sentences that follow the advice to add an entry to `columns`. They are empty unless the
-    /// table belongs to a [pattern](super::patterns). An entry in the pattern itself could halt each table that
-    /// lacks the column, or change the values of the others.
+    /// table belongs to a [pattern](super::patterns). An entry in the pattern itself could halt each table
+    /// that lacks the column, or change the values of the others.
     #[cold]
     pub(crate) fn own_mapping_advice(&self) -> String {
         let section = &self.mapping.section;

@@ -136,8 +136,8 @@ impl<'b> Verdicts<'b> {
         });
     }
 
-    /// Takes a value away from a stand-in if a mapping with a fixed name writes it to the table that it names.
-    /// Fails if a field of the name cannot be read.
+    /// Takes a value away from a stand-in if a mapping with a fixed name writes it to the table that it
+    /// names. Fails if a field of the name cannot be read.
     fn apply_override(&mut self, offer: &Offer<'_, 'b>, routes: &PatternRoutes) -> Result<(), RecordError> {
         let PatternRoutes { pattern, stand_in, .. } = routes;
         if !self.takers.contains(stand_in) && self.misses.iter().all(|miss| miss.section != *stand_in) {
@@ -187,8 +187,9 @@ impl<'b> Offer<'_, 'b> {
         Ok(route.takes(self.input)? || (self.topic.tests_absence && self.fails_only_for_zero_time(route)?))
     }
 
-    /// Returns whether only a zero time keeps a mapping from taking the value. If another mapping that tests the
-    /// same field writes the value, that one may be meant for such times, and the row would be written twice.
+    /// Returns whether only a zero time keeps a mapping from taking the value. If another mapping that tests
+    /// the same field writes the value, that one may be meant for such times, and the row would be written
+    /// twice.
     #[inline(never)]
     fn fails_only_for_zero_time(&self, route: &TableRoute) -> Result<bool, RecordError> {
         let is_tested_by_taker = |test: FieldTest<'_>| {

@@ -42,8 +42,8 @@ pub struct TableBehaviour {
     pub typed_null_defaults: Vec<usize>,
     /// The columns that must not be NULL. [`Column::not_null`] omits those that a trigger may fill.
     pub not_null_columns: Vec<usize>,
-    /// The names of the columns of each ordinary index that is not unique, in their order. An expression has an
-    /// empty name.
+    /// The names of the columns of each ordinary index that is not unique, in their order. An expression has
+    /// an empty name.
     pub other_indexes: Vec<Vec<String>>,
 }
 

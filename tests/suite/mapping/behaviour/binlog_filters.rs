@@ -95,8 +95,8 @@ fn each_row_of_canal_is_tested() -> Case {
     .rows("SELECT id, region FROM two_routes WHERE id = 2", ["2|eu"])
 }
 
-/// The second row has a zero time in one variant, is no number in another, and meets no condition in the third.
-/// The archive takes the whole event, and the history each of its rows.
+/// The second row has a zero time in one variant, is no number in another, and meets no condition in the
+/// third. The archive takes the whole event, and the history each of its rows.
 fn later_row_of_canal_follows_the_rules_of_the_first() -> Case {
     let when = |condition: &str| format!("{{ {COPY}, when.'value.data.0.region' = {condition} }}");
     let event = v(r#"{"database":"shop","table":"a","isDdl":false,"type":"INSERT","ts":1,
