@@ -5,6 +5,7 @@ use oncesink_engine::Diagnostic;
 
 use super::step::{RowAction, RowStep, StepKind};
 use crate::change::Op;
+use crate::dialect::capability::OptionalFeature;
 use crate::map::unkeyed::PLACEHOLDERS;
 
 /// The message for an event that has not found its row, while another row may be that of its source row.
@@ -70,12 +71,15 @@ impl RowStep<'_, '_> {
             "{place}: the sampled events have no __op, and no index begins with the columns of their record key. An \
              update that changes another key column therefore adds a second row"
         );
+
+        // A database without schemas accepts no qualified name in this statement.
+        let has_schemas = (table.dialect()?.capabilities.option)(OptionalFeature::Schema).refusal().is_none();
         let advice = format!(
             "To stop at such an update, create this index, which can block writes while it is built, and restart the \
              sink: CREATE INDEX {} ON {} ({list}); To move the row instead, also set moved_rows = \"remove\". If \
              the key holds versions or tenants, set moved_rows = \"keep\", which needs no index",
             table.quoted(&index_name(&table.display())),
-            table.sql()
+            if has_schemas { table.sql() } else { table.quoted(&table.display()) }
         );
         Some(
             Diagnostic::warning("unindexed_record_key", text)
