@@ -118,7 +118,9 @@ impl<'b> Filter<'_, '_, 'b> {
     }
 
     /// Combines the results of all conditions. Returns `None` if the filter does not select the event.
-    /// `result` is told whether a condition is in a skip.
+    ///
+    /// `result` evaluates one condition. Its second argument is true if that condition belongs to an earlier
+    /// mapping with `mode = "skip"`.
     fn apply(&self, result: &dyn Fn(FieldTest<'_>, bool) -> TestResult) -> Option<Outcome> {
         let mut outcome = Outcome::default();
 
